@@ -11,7 +11,7 @@ import NodeUpstream
 import Synchronization
 
 /// Chooses the primary among the registered MySQL servers, and makes former primaries rejoin as replicas. Each node has one `Failover`.
-/// Every node polls the servers and reports what it sees, but only the leader changes anything.
+/// Every node polls the servers and reports what it sees, but only the leader changes servers on its own initiative.
 ///
 /// This type connects the parts, and is their interface for the rest of the node:
 ///
@@ -176,8 +176,9 @@ package final class Failover: Sendable {
         return environment.settings.servers.filter { $0.priority > 0 && unreachable.contains($0.name) }.map(\.name)
     }
 
-    /// Whether a leadership transfer would interrupt a primary change, a task on a server, or the hook.
-    package var isBusy: Bool { decisions.tasks.isRunningAny || decisions.summary.isChanging }
+    /// Whether a leadership transfer would interrupt a primary change, a task on a server, or the hook. The loop starts the last
+    /// task of a promotion before it clears `isChanging`, so that flag is read first.
+    package var isBusy: Bool { decisions.summary.isChanging || decisions.tasks.isRunningAny }
 
     /// Commits a step that an operator has requested, such as the start of a switchover.
     /// - Parameter change: returns false if the step no longer fits the settings. It is called twice, first on a trial copy.

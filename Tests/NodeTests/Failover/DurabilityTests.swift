@@ -107,7 +107,8 @@ import Testing
         #expect(Self.overview("db1", .suspect, seen: Self.restart).alerts.contains { $0.has(.primaryClosed) })
         let opened = Self.overview("db1", .suspect, seen: { $0["db1"].facts!.waitsForACK = false })
         #expect(opened.decision.next == .perform(.makeReadOnly, on: "db1"))
-        #expect(opened.settings["db1"]?.reasonNotToWrite(.init(facts: opened.view["db1"].facts!, queriedAt: .now())) == Durability.suspicion)
+        #expect(
+            opened.settings["db1"]?.reasonNotToWrite(.init(facts: opened.view["db1"].facts!, queriedAt: .now())) == Durability.suspicion)
     }
 
     @Test func `a suspect primary that is open has the alerts about its commits`() {

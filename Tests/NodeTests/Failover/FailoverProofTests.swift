@@ -60,7 +60,7 @@ import Testing
         let approved = Self.set("db1:11")
         #expect(next(.undoing, reason: "\(approved)") == .perform(.rollBack(approved), on: "db1"))
         #expect(
-            next(.undoing, reason: "\(approved)") { $0["db1"].evidence = .init(undone: approved) }
+            next(.undoing, reason: "\(approved)") { $0["db1"].evidence = .init(rolledBack: approved) }
                 == .change(.standing(.undone, of: "db1", surplus: approved)))
     }
 

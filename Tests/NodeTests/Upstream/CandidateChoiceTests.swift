@@ -42,7 +42,8 @@ import Testing
 
     private static let rows: [Row] = [
         Row(testDescription: "the first is first", count: 2, inputs: [], queriedAt: 0, candidate: 0),
-        Row(testDescription: "one that is away is passed over", count: 2, inputs: [(0, .ended(0, away, .none))], queriedAt: 0, candidate: 1),
+        Row(
+            testDescription: "one that is away is passed over", count: 2, inputs: [(0, .ended(0, away, .none))], queriedAt: 0, candidate: 1),
         Row(
             testDescription: "a lost connection is made again, and not to the next", count: 2,
             inputs: [(0, .served(0)), (0, .ended(0, away, .served))], queriedAt: 0, candidate: nil),
@@ -78,7 +79,9 @@ import Testing
             testDescription: "also if it serves in between", count: 1,
             inputs: often(.served(0), .ended(0, refused, .served)), queriedAt: 59_000, candidate: nil
         ),
-        Row(testDescription: "one that Kingbus has left itself keeps its turn", count: 2, inputs: [(0, .left)], queriedAt: 100, candidate: 0),
+        Row(
+            testDescription: "one that Kingbus has left itself keeps its turn", count: 2, inputs: [(0, .left)], queriedAt: 100, candidate: 0
+        ),
         Row(
             testDescription: "one that is full is tried again before the next", count: 2,
             inputs: [(0, .ended(0, full(isBeforeGreeting: true), .none))], queriedAt: 250, candidate: 0),

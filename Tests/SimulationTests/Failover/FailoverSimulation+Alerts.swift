@@ -19,7 +19,8 @@ extension FailoverSimulation {
             name: "n1", incarnation: 1, version: "", featureLevel: FeatureLevel.supported.rawValue, term: 1, role: .leader, priority: 50,
             appliedIndex: 1,
             commitIndex: 1,
-            diskFreeBytes: 1, ballot: 1, keptIndex: 1, peer: "n1:1", mysql: "n1:3307", admin: "n1:2", matches: [:], upstream: upstream, alerts: [],
+            diskFreeBytes: 1, ballot: 1, keptIndex: 1, peer: "n1:1", mysql: "n1:3307", admin: "n1:2", matches: [:], upstream: upstream,
+            alerts: [],
             replicas: [], needs: LogNeeds(), secret: SecretReport(first: "A", check: "A"))
         let primary = settings.failover.openPrimary.map {
             FailoverReport.Primary(name: $0.name, ageSeconds: 0, lossRisk: nil, unstored: "", isWritable: false)

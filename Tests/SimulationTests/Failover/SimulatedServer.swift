@@ -453,7 +453,8 @@ final class SimulatedServer {
                 unprovedReason == nil && !isLate && (sabotage == .trustsShutdown || changes.allSatisfy { crashed.contains($0.gtid) })
             let isCovered = sabotage == .coversErrantRows && unprovedReason?.contains("replica") == true
             if sabotage == .holdsHarmless, changes.isEmpty { return failed("they are unknown", needsOperator: true) }
-            return changes.isEmpty || isCrash || isCovered ? .init(expendable: surplus) : failed("they may be reported", needsOperator: true)
+            return changes.isEmpty || isCrash || isCovered
+                ? .init(expendable: surplus) : failed("they may be reported", needsOperator: true)
         case .rollBack(let surplus):
             guard !hasDDL else { return failed("a table was created", needsOperator: true) }
             guard sabotage != .undoesNothing else { break }

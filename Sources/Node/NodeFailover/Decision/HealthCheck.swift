@@ -58,7 +58,9 @@ package struct HealthCheck: Sendable {
     }
 
     private func reasonInLag(_ response: ServerMonitor.Response, maxLag: UInt64) -> String? {
-        guard !settings.mayClientsBeAhead(of: log, allFacts) else { return "its lag is unknown because the primary commits without the cluster" }
+        guard !settings.mayClientsBeAhead(of: log, allFacts) else {
+            return "its lag is unknown because the primary commits without the cluster"
+        }
         guard let lag = response.progress.lagSeconds(of: response.facts, behind: log) else { return "its lag is unknown" }
         guard lag <= maxLag else { return "it lags by \(lag) s" }
         // Lag is measured against this node's log. If that log is old, the result counts only if the primary has committed nothing since.

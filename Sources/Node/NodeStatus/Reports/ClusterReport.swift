@@ -7,7 +7,7 @@ import NodeServing
 
 /// What a node reports to the other members once a second, as JSON and outside the Raft log. The members use it for their status, to detect
 /// a failed primary, to choose the leader, and to decide what may be purged. Members may run different releases. So new fields must be
-/// optional, and existing ones must stay.
+/// optional, and a field must stay while a supported release needs it.
 package struct ClusterReport: Codable, Hashable, Sendable {
     /// The maximum size of an encoded report.
     static let maxBytes = 256 << 10
