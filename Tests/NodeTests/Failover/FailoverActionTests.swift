@@ -241,10 +241,10 @@ import Testing
             memory.fillIn(&view, with: answers, at: start + .seconds(second))
             return FailoverDecision(view).next
         }
-        _ = next(second: 0, queriedAt: 0)
+        _ = next(second: 0, askedAt: 0)
         memory.recordTaskStart(.examine(ServerSamples.set("db2:1"), unprovedReason: "d"), for: "db2")
         memory.recordTaskEnd(for: "db2", with: .init(failure: ServerTaskError(reason: "r", needsOperator: true)), at: start + .seconds(4))
-        let actions = [next(second: 5, queriedAt: 3), next(second: 7, queriedAt: 7)]
+        let actions = [next(second: 5, askedAt: 3), next(second: 7, askedAt: 7)]
         #expect(actions == [.wait(for: "db2"), .change(.promote("db2"))])
     }
 

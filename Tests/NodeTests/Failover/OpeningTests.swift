@@ -140,7 +140,7 @@ struct OpeningTests {
     @Test func `an answer from before the end of a person's request does not show an earlier task`() {
         let end = NIODeadline.uptimeNanoseconds(10)
         var changes = RequestedChanges()
-        func servers(askedAt time: NIODeadline) -> Set<String> {
+        func servers(queriedAt time: NIODeadline) -> Set<String> {
             changes.servers(in: ServerSamples.overview().view.allFacts.mapValues { ServerMonitor.Response(facts: $0, queriedAt: time) })
         }
         changes.begin(at: "db2")
@@ -154,7 +154,7 @@ struct OpeningTests {
         var memory = FailoverMemory()
         func counts(_ standing: RegisteredServer.Standing, queriedAt: UInt64, at now: UInt64) -> Bool {
             var view = ServerSamples.overview { _ = $0.setStanding(standing, of: "db2") }.view
-            let answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, queriedAt: .uptimeNanoseconds(askedAt)) }
+            let answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, queriedAt: .uptimeNanoseconds(queriedAt)) }
             memory.fillIn(&view, with: answers, at: .uptimeNanoseconds(now))
             return view["db2"].facts != nil
         }

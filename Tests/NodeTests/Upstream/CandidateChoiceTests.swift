@@ -112,11 +112,11 @@ import Testing
             case .takenBack(let index): choice.failBack(index, at: at(time))
             }
         }
-        switch choice.next(at: at(row.askedAt)) {
+        switch choice.next(at: at(row.queriedAt)) {
         case .connect(let candidate): #expect(candidate == row.candidate)
         case .wait(let time):
             #expect(row.candidate == nil)
-            #expect(time > at(row.askedAt))
+            #expect(time > at(row.queriedAt))
         }
     }
 

@@ -405,7 +405,7 @@ final class SimulatedServer {
     /// Does what `ServerTask.perform(at:)` does at a real server.
     func perform(_ task: ServerTask, log: [Transaction], answeredAt: UInt64?, _ sabotage: FailoverSabotage?) -> ServerTask.Outcome {
         func failed(_ reason: String, needsOperator: Bool = false) -> ServerTask.Outcome {
-            ServerTask.Outcome(failure: ServerTaskError(reason: reason, needsOperator: needsPerson))
+            ServerTask.Outcome(failure: ServerTaskError(reason: reason, needsOperator: needsOperator))
         }
         guard answers else { return failed("\(name) does not answer") }
         switch task {
