@@ -2,7 +2,6 @@ import LogFormat
 
 /// The limits that `kingbus-ctl maintenance on` puts on the failover decision.
 /// - A server in maintenance is not ``FailoverDecision/changeable(_:)``, so Kingbus neither reconfigures nor promotes it.
-/// - A server in maintenance is not ``FailoverDecision/changeable(_:)``, so Kingbus neither reconfigures nor promotes it.
 /// - In maintenance of the cluster, Kingbus changes no server, except to finish a primary change that an operator has requested or that had
 ///   begun earlier. ``ClusterRules`` enforce this.
 ///

@@ -76,9 +76,10 @@ struct FailoverMemory: Sendable {
         switchoverWait = ""
     }
 
-    /// Records what a switchover waits for, so that the history can give the cause if it times out. Two kinds of action are no such cause:
-    /// making the primary writable again, which is part of the abort, and waiting for the primary's next response.
+    /// Records what a switchover waits for, so that the history can give the cause if it times out. These actions are no such cause: a task at
+    /// another server, making the primary writable again, which is part of the abort, and waiting for the primary's next response.
     mutating func recordDecision(_ action: FailoverDecision.Action) {
+        if case .perform(_, let name) = action, name != step?.server { return }
         guard let step, step.step == .leaving, action != .perform(.makeWritable, on: step.server), self[step.server].task != .makeWritable,
             case let reason = action.waitsFor, !reason.isEmpty, reason != step.server
         else { return }

@@ -83,12 +83,14 @@ struct StepRules: RuleList {
     /// If the hook `before-change` has not allowed the switchover yet, the operator's request does not count. The primary is then replaced
     /// only under the conditions of an automatic failover.
     ///
-    /// While it cannot be replaced, the other servers are reconciled. The only candidate may be a former primary that has yet to rejoin.
+    /// While it cannot be replaced, the other servers are reconciled, because the only candidate may be a former primary that has yet to
+    /// rejoin. During maintenance of the cluster, a former primary is only fenced.
     private var switchOverWithoutPrimary: Action? {
         guard primary.step == .leaving else { return nil }
         let isDue = view.waitsForHook ? view.isPrimaryOverdue : view.isPrimaryUnreachable && view.lossRisk == nil
         if isDue, let action = decision.replacePrimary(because: view.waitsForHook ? .silence : .request) { return action }
-        return (view.isPrimaryUnreachable ? decision.reconcileReplicas() : nil) ?? .wait(for: primary.server)
+        guard view.isPrimaryUnreachable else { return .wait(for: primary.server) }
+        return (view.clusterMaintenance == nil ? decision.reconcileReplicas() : decision.fenceFormerPrimary) ?? .wait(for: primary.server)
     }
 
     /// Kingbus has stopped acknowledging a healthy primary for a switchover, and the promotion then makes no progress, for example because
