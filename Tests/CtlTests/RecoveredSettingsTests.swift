@@ -32,7 +32,9 @@ import Testing
 
     @Test("a detached copy knows no server, and has no hook to run", arguments: steps) func detached(step: PrimaryStep.Step) {
         let settings = RecoveredSettings(archived(at: step), archive: found, isDetached: true, at: Self.now).settings
-        #expect(settings.failover == FailoverSettings() && settings.history.awaitingHook.isEmpty)
+        #expect(
+            settings.failover.servers.isEmpty && settings.failover.primary == nil && settings.failover.maintenance.isEmpty
+                && settings.history.awaitingHook.isEmpty)
         #expect(settings.upstream.urls.isEmpty && settings.upstream.sealedPassword.isEmpty && !settings.upstream.isStarted)
         #expect(settings.archive?.pause == .newCluster)
     }

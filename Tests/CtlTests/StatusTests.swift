@@ -150,7 +150,7 @@ enum SampleStatus {
              {"node":"n1","user":"","address":"10.0.0.8","host":null,"server_id":null,"server_uuid":null,"first":"2026-01-31T10:20:30Z",
               "last":"2026-01-31T10:20:30Z","count":1,"code":1040,"reason":"Too many connections"}],
             """
-        let json = String(decoding: SampleStatus.json(), as: UTF8.self).replacing("\"something_new\"", with: refused + "\"something_new\"")
+        let json = String(decoding: SampleStatus.json(), as: UTF8.self).replacing(#""refused":[],"#, with: refused)
         let status = try SampleStatus.status(Array(json.utf8))
         let text = StatusText(status: status, palette: Palette(isOn: false)).text
         #expect(

@@ -18,7 +18,7 @@ struct HookDriver {
     /// Whether the program runs for a call that is due.
     var isRunning: Bool { schedule.wanted.contains { runner?.isRunning($0) == true } }
 
-    /// Kills the running programs, and forgets all calls. The cluster log shows the next leader which calls it must repeat.
+    /// Kills and forgets all calls. The next leader repeats unfinished ones, except `before-change` and outdated ones.
     mutating func reset() {
         schedule = HookSchedule(for: runner?.hook)
         runner?.keep(only: [])

@@ -6,7 +6,7 @@ import NodeBase
 struct CommitTimes: Hashable, Sendable {
     /// When the first server committed it, in microseconds since 1970: the same on all servers. Nil before MySQL 8.0.
     var original: UInt64?
-    /// When the server that sent the event committed it, in seconds since 1970. A replica writes another time than its source.
+    /// The time in the header of the event, in seconds since 1970. A replica may write another time than its source.
     var own: UInt32
     /// When the server that sent the event committed it, in microseconds. Nil before MySQL 8.0.
     var immediate: UInt64?

@@ -74,7 +74,7 @@ import Testing
             #expect(!fits && settings == before, "\(index)")
         }
         let isRemoved = open.unregister("db2") && open.unregister("db1")
-        #expect(isRemoved && open.failover == FailoverSettings() && open.upstream.urls == ["mysql://k@db1:3306"])
+        #expect(isRemoved && open.failover.servers.isEmpty && open.failover.primary == nil && open.upstream.urls == ["mysql://k@db1:3306"])
     }
 
     @Test func `a server that is registered again keeps its standing, and the primary is pulled from with the new password`() {

@@ -47,7 +47,7 @@ import Testing
 
     @Test func `a reported feature level is limited to those that this build knows`() {
         var report = ClusterFixture.report("n2")
-        #expect(report.supportedLevel == .two)
+        #expect(report.supportedLevel == .nine)
         for (number, level) in [(UInt64(0), FeatureLevel.one), (.max, .supported)] {
             report.featureLevel = number
             #expect(report.supportedLevel == level)

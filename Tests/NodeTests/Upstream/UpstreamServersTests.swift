@@ -223,7 +223,6 @@ extension UpstreamTests {
 
     @Test(.timeLimit(.minutes(5))) func `the log says which candidate is used, and that another server's files begin`() async throws {
         let fixture = try LogFixture()
-        try fixture.change { $0.featureLevel = .two }
         var file = SourceFile("b.000001")
         // As release 0.1.0 stored it: nothing says from which server it comes.
         try fixture.append([file.format()])
@@ -249,7 +248,7 @@ extension UpstreamTests {
             return state.executed == SourceFile.set("1-4") && state.settings.upstream.candidate == 1
         }
         let state = fixture.committed.snapshot.state
-        #expect(state.epoch == 2 && state.servedFile == Array("e2-b.000001".utf8))
+        #expect(state.epoch == 2 && state.servedFile == Array("b_kb.000002".utf8))
         #expect(state.settings.upstream.reportedFacts["server_uuid"] == Self.otherUUID)
         try await stop(upstream, first, second)
         try await consensus.loop.submit { consensus.stop() }.get()
@@ -257,7 +256,6 @@ extension UpstreamTests {
 
     @Test(.timeLimit(.minutes(5))) func `a setting that is changed on the server in use is known while its dump runs`() async throws {
         let fixture = try LogFixture()
-        try fixture.change { $0.featureLevel = .two }
         var file = SourceFile("b.000001")
         try fixture.append([file.format()])
         for number: UInt64 in 1...3 { try fixture.append(file.transaction(number)) }

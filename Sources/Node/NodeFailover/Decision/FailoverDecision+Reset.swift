@@ -25,7 +25,7 @@ extension FailoverDecision {
         return ordered(view.settings.servers.filter { needsReset($0) && reasonNotToChoose($0, isNamed: true) == nil }).first
     }
 
-    /// The next step of a reset that has begun; nil if there is none now. It comes before all other tasks at that server, even during
+    /// The next step of a reset that has begun; nil if there is none now. It precedes that server's rejoin, even in cluster
     /// maintenance. GTIDs are missing in the middle of a reset, and other rules would mistake them for lost transactions.
     var continueReset: Action? {
         for server in view.settings.servers where view[server.name].isReady {

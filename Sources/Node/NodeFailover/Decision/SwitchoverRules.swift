@@ -3,7 +3,7 @@ import LogFormat
 import MySQLClient
 
 /// The rules for the first half of a switchover, while the old primary responds. They make it read-only, and wait until the log and a
-/// target have all its transactions. Only then does Kingbus stop acknowledging it; until then, the switchover can be aborted.
+/// target have all its transactions. Then Kingbus stops acknowledging it. If the promotion stalls, the switchover reverts.
 struct SwitchoverRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("wait for the old primary's task") { $0.decision.waitForTask(of: $0.name) },

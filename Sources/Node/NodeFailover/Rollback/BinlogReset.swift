@@ -4,7 +4,7 @@ import MySQLClient
 
 /// Resets the binlog of a former primary after the rollback of its errant transactions, so that the server can be promoted again.
 ///
-/// The rollback has restored the rows, but the binlog still has the original transactions, while the cluster log has empty ones with the
+/// The rollback has restored the rows, but the binlog still has the originals. No primary is left to commit empty transactions with the
 /// same GTIDs. MySQL commits no GTID twice, so the only way to replace them is to delete all binlog files and `gtid_executed`. The files
 /// may have older transactions than the cluster log, so an operator must allow the reset.
 ///
@@ -32,7 +32,7 @@ enum BinlogReset {
             try session.run("\(words.resetBinlog) TO \(next)")
             try session.cover(rolledBack, within: coverTimeout)
             try session.run("SET SESSION gtid_next = AUTOMATIC")
-            // `gtid_purged` is set last. If it were set first and the server crashed, a client's write would get the next free GTID, which
+            // `gtid_purged` is set last. Otherwise, if an operator allowed writes after a crash, one would get the next free GTID, which
             // is a rolled-back one. The repeated reset would then hide that write behind an empty transaction.
             if !kept.isEmpty { try session.skip(kept) }
             guard try session.gtidSet("gtid_executed") == kept.union(rolledBack) else {

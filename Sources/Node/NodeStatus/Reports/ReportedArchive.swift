@@ -22,7 +22,7 @@ struct ReportedArchive: Codable, Hashable, Sendable {
         var bytesPerSecond: Double?
         /// The conflicting object that made the leader pause the archive.
         var conflict: String?
-        /// The transactions that the log never had, and those of accepted gaps. Nil if ``archivedGTIDSet`` is.
+        /// The transactions that the log never had, and those of accepted gaps. Nil if the report is too long.
         var lostGTIDSet: String?
         /// The seconds since the leader last checked all archived segments; nil if it has not yet.
         var checkAgeSeconds: UInt64?

@@ -49,7 +49,7 @@ extension ServerOverview {
     /// An alert for each hook that has failed recently, unless the hook has run again for the same kind of event.
     var hookAlerts: [AlertAnswer] {
         var last: [[String]: HistoryEvent] = [:]
-        // A failover continues after the hook for `closed`, whatever its result. An event with a cause is a primary change, and replaces
+        // A failed `closed` hook is only logged or, if required, is repeated. An event with a cause is a primary change, and replaces
         // the earlier ones of its kind for all servers. Other events replace only those of the same server.
         for event in history.events where event.kind.hasHook && event.kind != .closed && event.hook != .due {
             last[[event.kind.rawValue, event.cause == nil ? event.subject : ""]] = event
