@@ -12,7 +12,7 @@ import Testing
     private static let first = environment["KINGBUS_FIRST_SEED"].flatMap { UInt64($0) } ?? 1
     private static let count = environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (isLong ? 20_000 : 300)
     /// They reach rules that the first 300 seeds miss. A run with `KINGBUS_FIRST_SEED=301` prints such seeds.
-    private static let rareSeeds: [UInt64] = [384, 456, 498]
+    private static let rareSeeds: [UInt64] = [498, 659, 840]
     /// The number of seeds with which a mutant must be found.
     private static let mutantSeeds: UInt64 = 300
 
