@@ -40,6 +40,8 @@ extension FailoverSimulation {
             server.crashLosingTail()
             later(draw(200_000...6_000_000)) { $0.restart(server) }
         case 5 where !hasBypasses && !server.isReadOnly && !server.isTampered && !executed.committed(at: "\(server.uuid)").isEmpty:
+            // The server must be re-cloned afterwards. If it were the last one, only a restore from a backup could help.
+            guard servers.contains(where: { $0 !== server && !$0.isLost }) else { return }
             note("somebody resets the GTIDs of \(server.name)")
             server.resetGTIDs()
         case 6...7 where hasLeader && settings.failover.primary?.step == .open: requestChange(to: "", isForced: false)

@@ -11,8 +11,8 @@ import Testing
     private static let isLong = environment["KINGBUS_LONG"] == "1"
     private static let first = environment["KINGBUS_FIRST_SEED"].flatMap { UInt64($0) } ?? 1
     private static let count = environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (isLong ? 20_000 : 300)
-    /// They reach rules that the first 300 seeds miss. A run with `KINGBUS_FIRST_SEED=301` prints such seeds.
-    private static let rareSeeds: [UInt64] = [498, 659, 840]
+    /// They have found a fault, or reach rules that the first 300 seeds miss. A run with `KINGBUS_FIRST_SEED=301` prints seeds for such rules.
+    private static let rareSeeds: [UInt64] = [354, 436, 498, 659, 840]
     /// The number of seeds with which a mutant must be found.
     private static let mutantSeeds: UInt64 = 300
 

@@ -82,6 +82,8 @@ struct BypassRules: RuleList {
     private func isUnreachableWithBypass(_ name: String) -> Bool {
         // A primary that was replaced for lost transactions would use their GTIDs again.
         guard primary.cause != .loss else { return false }
+        // A server in maintenance is never chosen, whether it responds or not. The bypass keeps the others from being promoted meanwhile.
+        guard !view.isLeftAlone(name) else { return false }
         guard let server = view.settings[name], server.standing == .left, server.surplus.isEmpty, view[name].task == nil,
             case .none = view[name].response
         else { return false }

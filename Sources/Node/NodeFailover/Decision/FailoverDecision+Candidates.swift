@@ -131,7 +131,9 @@ extension FailoverDecision {
     /// Whether an operator has promoted this server manually, has named it as the next primary, and the server has all required
     /// transactions. Its errant transactions are then no obstacle: the cluster reads them after the promotion.
     private func isAdopted(_ server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool) -> Bool {
-        return (isNamed || server.name == namedTarget) && [.member, .held].contains(server.standing) && isPromotedByHand(server.name)
+        // A restart makes an adopted server read-only. It still has the commits of its clients, and no other server may be chosen.
+        let isPromoted = isPromotedByHand(server.name) || server.name == adopted
+        return (isNamed || server.name == namedTarget) && [.member, .held].contains(server.standing) && isPromoted
             && server.surplus.isEmpty && view.required.isSubset(of: facts.executed)
     }
 
