@@ -81,6 +81,10 @@ enum Sabotage: CaseIterable, Sendable {
         case .offersBeforeDurable, .commitsOffersBeforeDurable, .readsForgetOffers:
             plan.nodes = 3
             plan.faults += [.partition]
+        case .confirmsReadsAlone:
+            // An isolated leader must serve a read after the others have committed more.
+            plan.nodes = max(3, plan.nodes)
+            plan.faults = [.leaderCutOff, .leaderCutOff, .pause, .partition]
         case .takesUnverifiedCopies: plan.faults = [.rot]
         case .raisesLevelUnasked:
             plan.nodes = max(3, plan.nodes)

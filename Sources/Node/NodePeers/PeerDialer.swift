@@ -121,7 +121,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
         guard !isStopped, !isUp else { return }
         var answer = answer
         if answer.refusal == nil, let hello = answer.hello {
-            answer.refusal = hello.releaseRefusal
+            answer.refusal = hello.releaseRefusal(hasOldLog: owner.hasOldLog)
             probed = (hello.run.id, isSupported: answer.refusal == nil)
         }
         // At the address that the member has given, there may be another node.

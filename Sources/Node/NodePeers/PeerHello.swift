@@ -43,12 +43,16 @@ package struct PeerHello: Sendable, Hashable {
     var identity: PeerIdentity { PeerIdentity(name: name, incarnation: incarnation) }
 
     /// For the hello in an answer: why this node cannot share a cluster with the sender; nil if it can.
-    var releaseRefusal: PeerError? {
+    ///
+    /// - Parameter hasOldLog: whether the old release can still read this node's log. If not, only an upgrade of the sender helps.
+    func releaseRefusal(hasOldLog: Bool) -> PeerError? {
         guard supportedLevel < .oldestWritten else { return nil }
         let oldest = FeatureLevel.oldestWritten.release
+        let remedy =
+            hasOldLog
+            ? "Install \(oldest) on this host and upgrade the others to it, or stop all nodes and start them with this release"
+            : "Upgrade \(name)"
         return PeerError(
-            .oldRelease,
-            "\(name) runs 0.7.0 or older, and this release can share a cluster only with \(oldest) or newer. Install \(oldest) on this host "
-                + "and upgrade the others to it, or stop all nodes and start them with this release")
+            .oldRelease, "\(name) runs 0.7.0 or older, and this release can share a cluster only with \(oldest) or newer. \(remedy)")
     }
 }

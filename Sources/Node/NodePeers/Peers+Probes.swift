@@ -26,7 +26,7 @@ extension Peers {
                 .otherMember,
                 "the node at \(address) is \(hello.name) with data directory ID \(found), not \(expecting.name) with ID \(wanted)")
         }
-        if let refusal = hello.releaseRefusal { throw refusal }
+        if let refusal = hello.releaseRefusal(hasOldLog: false) { throw refusal }
         return hello
     }
 

@@ -152,10 +152,12 @@ struct BypassCommand: CtlCommand {
         report("waiting until the cluster has caught up")
         let deadline = Deadline(after: timeout?.duration ?? .seconds(600), pollingEvery: .milliseconds(250))
         while await deadline.pause() {
-            guard let status = try? await client.call(API.status), status.hasLeader, !status.alerts.contains(where: { $0.has(.bypass) })
-            else {
-                continue
+            let status: StatusAnswer
+            do { status = try await client.call(API.status) } catch {
+                guard error.has(.membersTooOld) else { continue }
+                throw ToolError(.failure, "the bypass ends once the cluster has caught up, but that cannot be checked: \(error.message)")
             }
+            guard status.hasLeader, !status.alerts.contains(where: { $0.has(.bypass) }) else { continue }
             try print(answer) { "the bypass has ended; commits on \(server) wait for the cluster's ACK again\n" }
             return .success
         }

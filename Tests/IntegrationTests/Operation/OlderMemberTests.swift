@@ -33,10 +33,16 @@ extension IntegrationTests {
             try await first.stop()
             try first.launch()
             let message = "n2 runs 0.7.0 or older, and this release can share a cluster only with 0.8.0 or newer"
-            try await eventually("the refusal") { (try? await status(of: first))?.contains(message) == true }
+            try await eventually("both refusals") {
+                let text = (try? await status(of: first)) ?? ""
+                return text.contains(message) && text.contains("n3 runs 0.7.0")
+            }
             let before = try #require(try await status(of: first).firstMatch(of: /"applied_index":\d+/)).output
             try await write(storedAt: second)
             #expect(try await first.get("/readyz").status == 503 && first.errors.contains("error no connection to n2: \(message)"))
+            #expect(String(decoding: try await first.get("/readyz").body, as: UTF8.self).contains("runs 0.7.0 or older"))
+            let waiting = try await status(of: first)
+            #expect(!waiting.contains("member_unreachable") && !waiting.contains("kingbus-ctl recover"))
             #expect(try await status(of: first).firstMatch(of: /"applied_index":\d+/)?.output == before)
 
             try await second.stop()

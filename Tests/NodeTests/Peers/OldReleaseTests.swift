@@ -20,6 +20,7 @@ import Testing
         node.peers.setMembers([await node.member(), await sender.member(at: old.address)])
         try await eventually { node.peers.refusals.map(\.code) == ["old_release"] }
         #expect(node.peers.reachable.isEmpty && node.peers.refusals[0].message.hasPrefix("n2 runs 0.7.0 or older"))
+        #expect(node.peers.refusals[0].message.hasSuffix("Upgrade n2") == (log == .supported))
         #expect(await #expect(throws: PeerError.self) { _ = try await node.peers.probe(old.address, expecting: nil) }?.code == .oldRelease)
         #expect(try await isHeard(sender, at: node) == false)
         await old.close()

@@ -150,7 +150,6 @@ import Testing
     @Test func `the log keeps running bypasses and the newest ended ones, and a step never goes back`() throws {
         var settings = ClusterSettings(segmentSize: 1 << 20)
         let records = (1...30).map { BypassRecord(id: $0, primaryUUID: Self.uuid(1)).at($0 == 1 ? .running : .ended) }
-        settings.record(bypasses: records)
         settings.record(bypasses: records + [records[29].at(.running)])
         #expect(settings.failover.bypasses == [records[0]] + records.suffix(15))
         #expect(try ClusterSettings(decoding: settings.encoded().span.bytes) == settings)

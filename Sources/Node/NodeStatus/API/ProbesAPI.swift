@@ -27,6 +27,7 @@ package struct ProbesAPI: ProbesBackend {
         let ownID = memberID(observer.identity)
         if observer.isRemoved() { return "this node is not a member of the cluster: it was removed" }
         guard consensus.hasLeader else {
+            if let old = observer.clusterView().oldReleases.first { return old.message }
             return state.membership.members.contains { memberID($0) == ownID }
                 ? "there is no leader yet" : "this node is not a member of the cluster: it was removed, or has not been added yet"
         }

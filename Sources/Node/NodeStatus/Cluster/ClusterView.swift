@@ -59,6 +59,9 @@ package struct ClusterView: Sendable {
 
     package func isReachable(_ member: Member) -> Bool { isSelf(member) || received[memberID(member)]?.isFresh(now) ?? false }
 
+    /// The members that this node refuses because they run a release before 0.8.0.
+    var oldReleases: [(name: String, code: String, message: String)] { refusals.filter { $0.code == PeerError.Code.oldRelease.rawValue } }
+
     var reachableMembers: [Member] { membership.members.filter(isReachable) }
 
     func isQuorum(_ voterCount: Int) -> Bool { 2 * voterCount > membership.voters.count }
@@ -175,12 +178,15 @@ package struct ClusterView: Sendable {
         let primary = state == .blocked ? "the primary" : state == .unregistered ? likely : nil
         let effect = primary.map { ", so commits on \($0) block until a quorum of nodes is running" } ?? ""
         return AlertAnswer(
-            code: .noLeader, subject: AlertSubject.cluster, message: "there is no leader" + effect, hint: hint + state.advice)
+            code: .noLeader, subject: AlertSubject.cluster, message: "there is no leader" + effect,
+            hint: (oldReleases.first.map { $0.message + "." } ?? hint) + state.advice)
     }
 
     /// The alert about an outdated or unreachable member; otherwise the alerts that the member has reported.
     private func alerts(of member: Member) -> [AlertAnswer] {
         if isSelf(member) { return own.alerts }
+        // Such a member runs, but its reports are dropped. ``refusalAlerts`` has the cause.
+        if oldReleases.contains(where: { $0.name == member.name }) { return [] }
         if let report = report(of: member), report.supportedLevel < featureLevel {
             let runs = isReachable(member) ? "runs" : "last ran"
             return [
