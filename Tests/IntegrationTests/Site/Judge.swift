@@ -48,11 +48,11 @@ struct Judge {
         try await expectCommit()
     }
 
-    /// Runs the first command of a hint in a shell, as it is printed. The question of a bypass is answered with yes.
+    /// Runs the first command of a hint in a shell, as it is printed. The prompts of `bypass` and `upstream skip` are confirmed.
     func follow(_ alert: NodeReport.Alert) async throws {
         let command = try #require(alert.hint.firstMatch(of: /[Rr]un kingbus-ctl (.+?)\.(?: |$)/), "\(alert)").1
         let admin = site.cluster.running.map(\.adminURL).joined(separator: ",")
-        let line = "\"$0\" \(command) --admin \(admin)" + (command == "bypass" ? " --yes" : "")
+        let line = "\"$0\" \(command) --admin \(admin)" + (command == "bypass" || command.hasPrefix("upstream skip") ? " --yes" : "")
         try await Command.succeed("/bin/sh", ["-c", line, try Repository.program("kingbus-ctl")])
     }
 
