@@ -89,6 +89,8 @@ extension IntegrationTests {
             let site = try await Site.withSlowReplicas(count: 3, targetLag: "1m")
             let clients = site.busyClients(count: 1)
             try await site["db3"].delayCommits(by: 0)
+            // New nodes open twelve reserved connections. During throttling, that looks like a pile-up, and pauses it for a minute.
+            try await site.waitForConnections(to: "db1")
             try await clients.write {
                 try await clients.waitForCommits(200)
                 try await site.expectNoThrottling("a candidate that keeps up", clients)
