@@ -233,8 +233,8 @@ private struct ValueBench {
                 runs.append((["--rewind", "--gtid", last], 3))
             }
             for (options, code) in runs {
-                let result = try await flashback(
-                    ["--yes", "--whole-rows", "--repair", url, "--disable-log-bin", file] + options, expecting: code)
+                let mode = options.contains("--rewind") ? ["--apply", url] : ["--whole-rows", "--repair", url]
+                let result = try await flashback(["--yes", "--disable-log-bin", file] + mode + options, expecting: code)
                 #expect(result.errors.contains(message), "\(result.errors)")
                 #expect(try await server.query("SELECT * FROM v.t").isEmpty)
             }

@@ -78,7 +78,9 @@ extension IntegrationTests {
                 let (status, text) = try await shop.run(Self.repair + refusal.options, answers: refusal.answers)
                 #expect(status == .code(refusal.code) && text.contains(refusal.text), "\(refusal): \(text)")
             }
-            let everything = try await shop.run("flashback --repair mysql://admin@db1 --whole-rows mysql://admin@db1", answers: ["\n"])
+            let wholeRows = "flashback --repair mysql://admin@db1 --whole-rows mysql://admin@db1"
+            #expect(try await shop.run(wholeRows, answers: nil).status == .code(64))
+            let everything = try await shop.run(wholeRows + " --since 2000-01-01", answers: ["\n"])
             #expect(everything.status == .code(1) && everything.text.contains("2,013 rows of `shop`.`items`"), "\(everything.text)")
             #expect(try await shop.state() == "1999 12")
 
