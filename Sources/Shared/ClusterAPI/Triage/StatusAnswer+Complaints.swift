@@ -18,7 +18,9 @@ extension StatusAnswer {
         if let removal { return [removal] }
         var first = alerts.filter { $0.has(.noLeader) }
         if !hasLeader, first.isEmpty { first.append(AlertAnswer(code: .noLeader, message: "there is no leader", hint: "")) }
-        for member in members where !member.reachable && !alerts.contains(where: { $0.reportsUnreachable(member: member.name) }) {
+        // The reports of a member with an old release are dropped, although it may run.
+        let explained = alerts.filter { $0.has(anyOf: [.memberUnreachable, .memberOutdated]) }.map(\.subject)
+        for member in members where !member.reachable && !explained.contains(member.name) {
             first.append(AlertAnswer(code: .memberUnreachable, message: "member \(member.name) is not reachable", hint: ""))
         }
         if let host = upstream.host, !host.isEmpty, upstream.state != .running, !hasUpstreamFailure {
