@@ -201,6 +201,22 @@ extension IntegrationTests {
             try await archived.expectWholeHistory(at: node)
         }
 
+        @Test("a reader that finds the store unmounted raises the alert for the store, and none for a missing object")
+        func unmountedForReader() async throws {
+            let archived = try await Site.withArchive()
+            let node = archived.cluster["n1"]
+            try await archived.write(megabytes: 4)
+            try await archived.purgeLocalLog()
+            try await archived.expectWholeHistory(at: node)
+            try await archived.waitUntilHealthy()
+            try unmount(archived.place)
+            #expect(try await archived.dumpEverything(from: node).status != .code(0))
+            try await archived.waitForAlert("archive_unreachable")
+            #expect(try await !node.report().alerts.contains { $0.code == "archive_damaged" })
+            try mount(archived.place)
+            try await archived.waitUntilHealthy()
+        }
+
         enum Harm: CaseIterable { case missing, damaged, otherKey }
 
         @Test("a dump ends at an object that cannot be read, the alert names it, and nothing is skipped", arguments: Harm.allCases)

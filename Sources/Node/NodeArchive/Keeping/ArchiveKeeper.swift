@@ -84,7 +84,8 @@ struct ArchiveKeeper {
         let leads = session.key.term != nil && settings.hasSegments
         let writes = reads && settings.pause == nil
         switch job {
-        case .checkAccess: return [settings.isTimelineStored ? 1 : 0]
+        // In a store that is not mounted, every segment seems to be missing. So a new suspect is a reason to check the access first.
+        case .checkAccess: return [settings.isTimelineStored ? 1 : 0, suspects.next(settings)]
         case .checkSuspects: return suspects.next(settings).map { [$0] }
         case .renewTimeline: return writes ? [] : nil
         case .findOldest: return leads ? [settings.floor, oldestTime == nil ? settings.archivedBelow : nil] : nil

@@ -164,8 +164,9 @@ struct ArchiveOverview {
         }
     }
 
+    /// Alerts for objects that a node cannot read. A node that cannot use the store at all has an alert for that instead.
     private var damageAlerts: [AlertAnswer] {
-        Self.namesByText(reports.compactMapValues(\.damage)).map { damage, names in
+        Self.namesByText(reports.compactMapValues { $0.reachesStore == false ? nil : $0.damage }).map { damage, names in
             AlertAnswer(
                 code: .archiveDamaged, subject: AlertSubject.archive, message: "\(names) cannot read part of the archive: \(damage)",
                 hint:
