@@ -97,6 +97,14 @@ extension IntegrationTests {
             try await site.waitToHold("db1", because: "restored to a time before its errant transactions were rolled back")
             let rejoining = try await site.cluster.tryControl(["servers", "rejoin", "db1", "--yes"])
             #expect(rejoining.status == .code(1) && rejoining.errors.contains("it was restored to a time"), "\(rejoining.errors)")
+
+            // No node has polled the server since its own start.
+            try await db1.stop()
+            for node in site.cluster.nodes { try await node.stop() }
+            try await site.cluster.startAll()
+            _ = try await site.cluster.waitForLeader()
+            let unpolled = try await site.cluster.tryControl(["servers", "rejoin", "db1", "--yes"])
+            #expect(unpolled.status == .code(1) && unpolled.errors.contains("db1 does not respond, so"), "\(unpolled.errors)")
         }
 
         @Test("a replica without a binlog that was only down rejoins by itself")

@@ -120,10 +120,15 @@ struct ServersAPI: ServersBackend {
             throw .notUndoable(server, "its binlog no longer has \(purged.brief)")
         }
         // The log has these GTIDs, so the rejoin would roll nothing back, and the server would keep the rows.
-        if server.standing == .held, !server.isHeldForOwnTransactions, let facts = failover.monitor.lastResponses[name]?.facts,
-            let reason = committed.snapshot.state.settings.failover.restoredBeforeRollback(facts)
-        {
-            throw .notUndoable(server, reason)
+        let registered = committed.snapshot.state.settings.failover
+        if server.standing == .held, !server.isHeldForOwnTransactions, !registered.undone.committed(at: server.serverUUID).isEmpty {
+            guard let facts = failover.monitor.lastResponses[name]?.facts else {
+                throw AdminError(
+                    .conflict, code: .serverUnreachable,
+                    message: "\(name) does not respond, so Kingbus cannot check whether it has its rolled-back rows again",
+                    hint: "Start \(name), and run the command again.")
+            }
+            if let reason = registered.restoredBeforeRollback(facts) { throw .notUndoable(server, reason) }
         }
         if server.durability == .suspect { try await accept(suspect: server) }
         if server.standing == .held {
