@@ -1,8 +1,8 @@
 import Common
-import LogFormat
 import Testing
 
 @testable import DataRecovery
+@testable import LogFormat
 @testable import kingbus_ctl
 
 @Suite("The settings of a restored cluster") struct RecoveredSettingsTests {
@@ -32,9 +32,9 @@ import Testing
 
     @Test("a detached copy knows no server, and has no hook to run", arguments: steps) func detached(step: PrimaryStep.Step) {
         let settings = RecoveredSettings(archived(at: step), archive: found, isDetached: true, at: Self.now).settings
-        #expect(
-            settings.failover.servers.isEmpty && settings.failover.primary == nil && settings.failover.maintenance.isEmpty
-                && settings.history.awaitingHook.isEmpty)
+        var empty = FailoverSettings()
+        empty.retiredEpoch = archived(at: step).failover.epoch
+        #expect(settings.failover == empty && settings.history.awaitingHook.isEmpty)
         #expect(settings.upstream.urls.isEmpty && settings.upstream.sealedPassword.isEmpty && !settings.upstream.isStarted)
         #expect(settings.archive?.pause == .newCluster)
     }

@@ -1,7 +1,8 @@
 import Common
-import LogFormat
 import TestSupport
 import Testing
+
+@testable import LogFormat
 
 /// The steps of a change of the primary, as the log has them.
 @Suite struct FailoverSettingsTests {
@@ -74,7 +75,9 @@ import Testing
             #expect(!fits && settings == before, "\(index)")
         }
         let isRemoved = open.unregister("db2") && open.unregister("db1")
-        #expect(isRemoved && open.failover.servers.isEmpty && open.failover.primary == nil && open.upstream.urls == ["mysql://k@db1:3306"])
+        var empty = FailoverSettings()
+        empty.retiredEpoch = 1
+        #expect(isRemoved && open.failover == empty && open.upstream.urls == ["mysql://k@db1:3306"])
     }
 
     @Test func `a server that is registered again keeps its standing, and the primary is pulled from with the new password`() {
