@@ -37,7 +37,7 @@ struct ChoiceRules: RuleList {
     private var name: String { primary.server }
     private var record: ServerRecord { view[name] }
     private var facts: ObservedServer? { decision.changeable(name) }
-    /// Whether the server only has not been polled since its last task. Its facts are then missing, but that is no sign of a failure.
+    /// Whether the first poll after a successful task is still due. The facts are then missing, but that is no sign of a failure.
     private var isResponseDue: Bool { record.awaitsResponse && !record.hasFailed }
 
     /// Whether the server cannot be promoted now, or a task has failed there. A failed task does not count at an adopted server, which an

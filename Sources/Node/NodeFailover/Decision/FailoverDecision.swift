@@ -51,7 +51,7 @@ package struct FailoverDecision {
 
     /// Whether a new primary is needed, and this node knows no candidate. Another node may reach one, and should then become the leader.
     var lacksCandidate: Bool {
-        // A server that only has not been polled since its last task is no reason for a leader change.
+        // After a task, a server has no facts until its next poll. That is no reason for a leader change.
         guard view.servers.values.allSatisfy({ !$0.awaitsResponse || $0.isBackingOff }) else { return false }
         guard view.settings.openPrimary != nil else { return view.settings.primary != nil && candidates(besides: []).isEmpty }
         return view.isPrimaryOverdue && reasonNotToReplace == nil && automaticCandidates.isEmpty
