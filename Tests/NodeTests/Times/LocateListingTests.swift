@@ -96,6 +96,25 @@ import Testing
         #expect(oldest.number == 5 && second.earlier?.map(\.summary) == ["DROP TABLE shop.coupons"] && second.searchedFrom == nil)
     }
 
+    @Test func `DML that was logged as a statement is listed, and so is a change of an index`() throws {
+        let fixture = try LogFixture()
+        let envelope = EventEnvelope(timestamp: 1, serverID: 1, checksum: .crc32)
+        let transactions =
+            [
+                "DELETE FROM coupons WHERE code = 'secret'", "INSERT INTO other SELECT * FROM coupons", "DELETE FROM old.coupons",
+                "UPDATE other JOIN shop.coupons USING (id) SET code = 1",
+            ].map { envelope.query("BEGIN") + envelope.query($0, database: "shop") + envelope.commit }
+            + [envelope.query("DROP INDEX code ON shop.coupons")]
+        for (number, events) in transactions.enumerated() {
+            try fixture.append([SourceEvent(bytes: envelope.gtid(UInt64(number + 1)) + events, file: Array("b.1".utf8), position: 4)])
+        }
+        let indexes = SegmentIndexCache(files: fixture.log.indexFiles, catalog: fixture.log.catalog)
+        let search = RecoveryPointSearch(fixture.log.catalog, fixture.committed.snapshot, indexes)
+        let answer = try LocateAnswer(.end, after: nil, listing: .table(database: "shop", table: "coupons"), search)
+        let expected = ["DELETE", "UPDATE"].map { "\($0) shop.coupons (logged as a statement)" } + ["DROP INDEX shop.coupons"]
+        #expect(answer.earlier?.map(\.summary) == expected && answer.earlier?.map(\.effect) == [.rows, .rows, .statement])
+    }
+
     @Test func `later rows do not hide a statement, and a statement is found by each of its tables and by its database`() throws {
         let fixture = try LogFixture()
         let envelope = EventEnvelope(timestamp: 1, serverID: 1, checksum: .crc32)

@@ -7,7 +7,7 @@ import MySQLClient
 package struct WantedTable: Sendable {
     /// What a transaction does to the table.
     package struct Change: Sendable {
-        /// The first keywords of the statement, such as `DROP TABLE`; empty if they are unknown, and nil for rows.
+        /// The first keywords of the statement, such as `DROP TABLE`; empty if it removes no data or is unknown, and nil for DML.
         package let keywords: String?
         /// For people. It has no values.
         package let summary: String
@@ -44,7 +44,10 @@ package struct WantedTable: Sendable {
     {
         var rest = Int(header.eventLength)
         defer { reader.consumePayload(rest) }
-        guard header.type == .query || header.type == .tableMap || header.type == .transactionPayload else { return nil }
+        switch header.type {
+        case .query, .executeLoadQuery, .tableMap, .transactionPayload: break
+        default: return nil
+        }
         let count = min(rest, try reader.fillPayload(atLeast: min(rest, SegmentReader.bufferBytes)))
         guard header.type == .transactionPayload else { return change(in: reader.payload(count), header, checksum: checksum) }
         do {
@@ -79,10 +82,40 @@ package struct WantedTable: Sendable {
 
     /// - Parameter event: the whole event, or its beginning.
     private func change(in event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) -> WantedTable.Change? {
-        if header.type == .tableMap { return rows(in: event) }
-        guard header.type == .query, let query = try? QueryEvent(decoding: event, checksum: checksum),
-            let statement = TableStatement(query, isMariaDB: false)
-        else { return nil }
+        switch header.type {
+        case .tableMap: return rows(in: event)
+        case .query:
+            guard let query = try? QueryEvent(decoding: event, checksum: checksum) else { return nil }
+            guard let statement = TableStatement(query, isMariaDB: false) else { return change(byOther: query) }
+            return change(by: statement, query)
+        case .executeLoadQuery:
+            guard let load = try? ExecuteLoadQueryEvent(decoding: event, checksum: checksum) else { return nil }
+            return change(byOther: load.statement)
+        default: return nil
+        }
+    }
+
+    /// What a statement does that changes no column and no name: DML that was logged as a statement, or DDL about an index.
+    private func change(byOther query: borrowing QueryEvent) -> WantedTable.Change? {
+        let statementClass = StatementClass(StatementWords(query.query))
+        guard statementClass.mayChangeTables else { return nil }
+        let (changed, current) = (query.changedTables, query.database.string)
+        var found: String?
+        func compare(_ name: QueryEvent.Name) {
+            let database = name.database.isEmpty ? current : name.database
+            guard found == nil, !name.table.isEmpty, isWanted(database: database.utf8), isWanted(table: name.table.utf8) else { return }
+            // Without a list of changed tables, the word may be a keyword or a value.
+            found = "\(database).\(changed == nil && table == nil ? "*" : name.table)"
+        }
+        // A statement with several tables does not show which of them it changes.
+        if let changed { changed.forEach(compare) } else if statementClass == .other { query.forEachName(compare) }
+        guard let found else { return nil }
+        let summary = "\(StatementHead(query).kind ?? "a statement") \(found)"
+        return statementClass == .other
+            ? Change(keywords: nil, summary: "\(summary) (logged as a statement)") : Change(keywords: "", summary: summary)
+    }
+
+    private func change(by statement: TableStatement, _ query: borrowing QueryEvent) -> WantedTable.Change? {
         let all =
             statement.tables.map { (name: "\($0).\($1)", isWanted: isWanted(database: $0.utf8) && isWanted(table: $1.utf8)) }
             + statement.databases.map { (name: $0, isWanted: isWanted(database: $0.utf8)) }
