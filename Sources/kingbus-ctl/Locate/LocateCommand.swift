@@ -12,7 +12,7 @@ struct LocateCommand: LogCommand {
         discussion: """
             The command shows the transactions on both sides of a recovery point, and the set of all GTIDs before it. Commit times are not \
             always in order, so the recovery point for a time is just before the first transaction in the log that was committed at that \
-            time or later. Times are shown in UTC.
+            time or later. A time before the retained log is an error. Times are shown in UTC.
 
             With --table, the command searches backwards from the recovery point, or from the end of the log. It lists the last DDL \
             statements on the table, such as DROP, TRUNCATE, RENAME and ALTER, and the last transactions that changed its rows. If it \
@@ -96,13 +96,14 @@ struct LocateCommand: LogCommand {
         do { (target, listing, time) = try request() } catch { throw ToolError(.usage, error.message) }
         time?.report(connection)
         let answer = try await log.client.locate(target, after: after, listing: listing)
-        if !answer.hasLeader { warn("\(answer.endpoint) has no leader, so its log may be missing the newest transactions") }
         let point = try answer.decoded()
-        if time != nil, point.transaction != nil, point.previous == nil, !point.purgedGTIDSet.isEmpty {
-            warn("this is the oldest retained transaction; purged transactions may also have been committed at this time or later")
+        if time != nil { try point.checkTimeIsRetained(gtidOption: "--gtid") }
+        func checkEnd() throws(ToolError) {
+            try log.checkIsNotAtHole(point)
+            try point.checkEndIsKnown(hasLeader: answer.hasLeader, gtidOption: "--gtid")
         }
         guard let table else {
-            try log.checkIsNotAtHole(point)
+            try checkEnd()
             try print(answer) { Self.text(point, isAtTime: time != nil) }
             return .success
         }
@@ -112,7 +113,7 @@ struct LocateCommand: LogCommand {
         // What was found before an error helps, too.
         try print(result: search.answer) { search.text(of: table) }
         if let failure = search.failure { throw failure }
-        try log.checkIsNotAtHole(point)
+        try checkEnd()
         return search.isUndecided ? .undecided : .success
     }
 
