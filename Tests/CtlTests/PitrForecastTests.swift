@@ -47,9 +47,20 @@ import Testing
 
     /// - Parameter log: statements, or `rows shop.orders`. The first one is transaction 11, committed at 11 hours after 1970.
     private func forecast(
-        _ log: [String], in database: String = "shop", has tables: [String] = ["shop.orders"], filter: ReplayFilter? = nil
+        _ log: [String], in database: String = "shop", has tables: [String] = ["shop.orders"], filter: ReplayFilter? = nil,
+        ignoresLetterCase: Bool = false
     ) throws -> PitrForecast {
-        var analysis = LogAnalysis(ignoresLetterCase: false)
+        let names = tables.map(Self.table)
+        var server = try plan().server
+        server.ignoresLetterCase = ignoresLetterCase
+        return PitrForecast(
+            plan: PitrPlan(server: server, before: try plan().before, goal: try plan().goal, filter: filter),
+            analysis: try visit(log, in: database, with: LogAnalysis(ignoresLetterCase: ignoresLetterCase)),
+            contents: ServerContents(databases: Set(names.map(\.database)), tables: Set(names)))
+    }
+
+    private func visit<Visitor: LogVisitor>(_ log: [String], in database: String = "shop", with visitor: Visitor) throws -> Visitor {
+        var analysis = visitor
         for (number, text) in zip(UInt64(11)..., log) {
             let (gtid, time) = (try GTID(parsing: "\(Self.source):\(number)"), number * 3_600_000_000)
             if text.hasPrefix("rows ") {
@@ -60,9 +71,7 @@ import Testing
             QueryEvent.encode(text.utf8, database: database.utf8, in: EventEnvelope(serverID: 1, checksum: .none), into: &bytes)
             analysis.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: gtid, at: time)
         }
-        let names = tables.map(Self.table)
-        let contents = ServerContents(databases: Set(names.map(\.database)), tables: Set(names))
-        return PitrForecast(plan: try plan(filter: filter), analysis: analysis, contents: contents)
+        return analysis
     }
 
     private func refusal(_ forecast: PitrForecast) -> String { refusal { try forecast.check(systemTimeZone: nil) } }
@@ -151,6 +160,65 @@ import Testing
         #expect(try refusal(forecast(["rows shop.stock"])).contains("not fully loaded"))
         let primary = Set(["shop", "shop.orders", "shop.t", "shop.stock", "crm"].map(Self.table))
         #expect(try forecast(["CREATE TABLE t (a INT)"]).lacking(of: primary) == Set(["shop.stock", "crm"].map(Self.table)))
+    }
+
+    private func tableRefusal(_ forecast: PitrForecast, primary: [String]? = nil, earlier: [String] = [], later: [String] = []) throws
+        -> String
+    {
+        let ignoresCase = forecast.analysis.ignoresLetterCase
+        let inventory = TableInventory(
+            primary: primary.map { Set($0.map(Self.table)) },
+            atBackup: Set(try visit(earlier, with: TableInventory.Census(ignoresLetterCase: ignoresCase)).tables.values),
+            later: try visit(later, in: "crm", with: LogAnalysis(ignoresLetterCase: ignoresCase)))
+        return refusal { try forecast.check(inventory, isPrimaryCaseSensitive: true) }
+    }
+
+    @Test("a table that only the primary, or the log outside the recovery, shows must be in the backup")
+    func halfLoadedDump() throws {
+        let replay = try forecast(["rows shop.orders"])
+        for text in [
+            try tableRefusal(replay, primary: ["shop.orders", "shop.zones"]), try tableRefusal(replay, earlier: ["rows shop.zones"]),
+            try tableRefusal(replay, earlier: ["CREATE TABLE z (a INT)", "RENAME TABLE z TO zones"]),
+            try tableRefusal(replay, later: ["rows shop.zones"]), try tableRefusal(replay, later: ["DROP TABLE shop.zones"]),
+        ] {
+            #expect(text.contains("has or had: shop.zones") && text.contains("not fully loaded"))
+        }
+        #expect(try tableRefusal(replay, primary: ["shop", "crm"]).contains("use --database shop;"))
+        #expect(try tableRefusal(forecast([], filter: Self.shop), primary: ["shop", "crm"], earlier: ["rows crm.log"]) == "accepted")
+    }
+
+    @Test("tables, views and databases that did not exist at the time of the backup are not missed")
+    func completeDump() throws {
+        let creating = [
+            "CREATE TABLE shop.t (a INT)", "rows shop.t", "CREATE VIEW shop.v AS SELECT 1", "CREATE DATABASE IF NOT EXISTS crm",
+        ]
+        let primary = ["shop", "shop.orders", "shop.t", "shop.v", "crm", "kingbus_flashback"]
+        #expect(try tableRefusal(forecast(creating, in: "crm"), primary: primary) == "accepted")
+        #expect(try tableRefusal(forecast([]), primary: primary, later: creating + ["DROP TABLE IF EXISTS u"]) == "accepted")
+        let earlier = ["rows shop.t", "DROP TABLE t", "rows crm.log", "DROP DATABASE crm", "rows mysql.x", "ALTER TABLE tmp RENAME tmp2"]
+        #expect(try tableRefusal(forecast([]), earlier: earlier) == "accepted")
+    }
+
+    @Test("a server that ignores letter case, unlike the primary, is refused only if a name has a capital")
+    func letterCase() throws {
+        let plain = try forecast(["rows shop.orders"], ignoresLetterCase: true)
+        #expect(try tableRefusal(plain, primary: ["shop.orders"]) == "accepted")
+        #expect(try tableRefusal(plain, primary: ["shop.orders", "shop.Orders"]).contains("confuse shop.Orders with shop.orders"))
+        for change in ["rows shop.Orders", "DROP TABLE IF EXISTS Orders", "DROP DATABASE IF EXISTS Shop"] {
+            #expect(try tableRefusal(forecast([change], ignoresLetterCase: true)).contains("lower_case_table_names=0"))
+        }
+    }
+
+    @Test("a filter is refused with statement-based changes, unless no stored program can cross it")
+    func statementsAndFilter() throws {
+        func outcome(_ log: String, has tables: [String] = ["shop.orders", "crm.log"], _ programs: [(String, String)]?) -> String {
+            refusal { try forecast([log], has: tables, filter: Self.shop).checkStatements { programs } }
+        }
+        let (statement, inward) = ("DELETE FROM crm.log", ("crm", "DELETE FROM `shop`.orders"))
+        #expect(outcome(statement, [("shop", "DELETE FROM orders")]) == "accepted" && outcome("rows crm.log", [inward]) == "accepted")
+        for text in [outcome(statement, [inward]), outcome(statement, nil), outcome(statement, has: ["shop.orders"], [])] {
+            #expect(text.hasSuffix("omit --database"))
+        }
     }
 
     @Test("the databases of an earlier repair or restore need not be in the backup, but one with a table that may be old must")

@@ -41,13 +41,28 @@ import Testing
         #expect(try refusal(plan(server("1-10"), skip: "11"), purged: "1-11") == "accepted")
     }
 
-    @Test("an unfinished recovery may skip more, but must not forget what it has skipped")
+    @Test("a later run may skip more, and remembers what earlier runs have skipped")
     func skips() throws {
         let note = try plan(server(), skip: "15").note
         #expect(try refusal(plan(server("1-12:15", note: note), skip: "15:17")) == "accepted")
-        #expect(try refusal(plan(server("1-12:15", note: note))).contains("recovery skipped \(Self.source):15"))
+        let ended = String(try #require(try plan(server(), skip: "15").ending.last).drop { $0 != "'" }.dropFirst().dropLast())
+        let request = PitrRequest(
+            time: nil, until: nil, timeZone: nil, before: nil, skip: [], databases: [], acceptedErrant: [], workers: 1, isWithoutSync: false
+        )
+        var end = LocateAnswer()
+        end.previous = LocatedTransaction(
+            gtid: "\(Self.source):22", time: "", microseconds: 0, file: "", position: 4, serverID: 1, summary: "")
+        for earlier in [note, try #require(PitrNote(parsing: ended))] {
+            let log = PitrNodes.Log(executed: try set("1-23"), purged: GTIDSet())
+            let next = try request.plan(for: server("1-12:15", note: earlier), to: end, beforePoint: set("1-22"), log)
+            #expect(try next.skip == set("15"))
+            // The server must not get transactions that the plan has not checked.
+            #expect(next.beginning(from: Self.node, user: "repl", password: nil).joined().contains("repl+before=\(Self.source):24"))
+        }
         let executed = try refusal(plan(server("1-12:15", note: note), skip: "12:15"))
         #expect(executed.hasSuffix("already executed GTIDs listed in --skip: \(Self.source):12"))
+        // The server must remember a skipped transaction even if it needs no other one.
+        #expect(try !plan(server("1-18"), skip: "19").isAtRecoveryPoint)
         // It was interrupted before it skipped anything.
         #expect(try refusal(plan(server(note: note))) == "accepted")
     }

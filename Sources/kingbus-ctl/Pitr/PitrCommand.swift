@@ -16,8 +16,8 @@ struct PitrCommand: LogCommand {
             The node ends the binlog stream there, so the server never receives the next transaction.
 
             Without --run, nothing is changed: the command prints the transactions on both sides of the recovery point, each DROP and \
-            TRUNCATE before it, and the statements that it would run. It refuses a server that may be in use, or that cannot reach the \
-            recovery point exactly.
+            TRUNCATE before it, and the statements that it would run. It refuses a server that may be in use, that lacks tables, or that cannot \
+            reach the recovery point exactly. It refuses --skip if a later transaction changes a skipped row.
 
             The server gets a new server_id and stays read-only. Other settings are restored at the end. Ctrl-C stops the recovery. After \
             any interruption, run the same command again, or cancel the recovery with --abort.

@@ -113,10 +113,11 @@ extension IntegrationTests {
             try await site.recover(["--before", accident.update, "--no-sync", "--workers", "3"], to: accident.beforeUpdate)
             // A finished recovery can be taken further.
             try await site.recover(["--until", accident.dropTime], to: accident.beforeDrop)
+            #expect(try await site.settings().symmetricDifference(settings) == [])
             let json = try await site.recover(["--to-end", "--skip", accident.drop, "-o", "json"], to: accident.endWithOrders)
             let result = try #require(try JSONSerialization.jsonObject(with: Data(json.utf8)) as? [String: Any])
             #expect(result["executed_gtid_set"] as? String == accident.end.gtids && result["transactions"] as? Int == 1)
-            #expect(try await site.settings().symmetricDifference(settings) == [])
+            #expect(try await site.settingsBesideNote(since: settings) == [])
         }
 
         /// The first UPDATE of `shop.stock` does not find its row.
@@ -170,6 +171,8 @@ extension IntegrationTests {
             }
             try await site.cluster.control("purge", "--keep-bytes", "1", "--yes")
             try await site.expectPitrRefusal("the cluster has purged", ["--to-end"])
+            let early = try await site.cluster.tryControl(["locate", "--time", "2020-01-01T00:00:00Z"])
+            #expect(early.status == .code(1) && early.errors.contains("before the retained log"), "\(early.errors)")
         }
 
         // MARK: - Interruptions and options
@@ -201,13 +204,8 @@ extension IntegrationTests {
                         await site.spare.kill()
                         try await site.spare.start()
                     }
-                    if isKilled, count == statements.count - 1 {
-                        // The restart has done what the last statement does.
-                        try await site.expectSpare(at: accident.endWithOrders)
-                    } else {
-                        try await site.recover(options, to: accident.endWithOrders)
-                    }
-                    #expect(try await site.settings().symmetricDifference(settings) == [], "after \(statements[count - 1])")
+                    try await site.recover(options, to: accident.endWithOrders)
+                    #expect(try await site.settingsBesideNote(since: settings) == [], "after \(statements[count - 1])")
                 }
             }
         }

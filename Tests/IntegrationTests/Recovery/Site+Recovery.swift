@@ -182,6 +182,11 @@ extension Site {
                 """))
     }
 
+    /// The settings that differ from earlier ones, apart from the note that stays after `--skip`.
+    func settingsBesideNote(since earlier: Set<[String]>) async throws -> Set<[String]> {
+        try await settings().symmetricDifference(earlier).filter { !$0.contains("init_replica") && !$0.contains("init_slave") }
+    }
+
     /// The settings of the spare server that a recovery must leave as they were.
     func settings() async throws -> Set<[String]> {
         let changing = ["server_id", "read_only", "super_read_only", "gtid_executed", "gtid_purged"]

@@ -86,6 +86,38 @@ extension IntegrationTests {
             try await site.expectSpare(at: moment)
         }
 
+        @Test("a half-loaded dump is refused, and so is a transaction that would bring a skipped value back, also in a later run")
+        func wrongResults() async throws {
+            let site = try await Site.forRecovery()
+            try await site.primary.execute(
+                """
+                CREATE TABLE shop.notes (id INT PRIMARY KEY, order_id INT, body JSON,
+                    FOREIGN KEY (order_id) REFERENCES shop.orders (id) ON DELETE SET NULL);
+                INSERT INTO shop.notes VALUES (1, 1, '[1]'), (2, 2, '[2]');
+                """)
+            let wrong = try await site.commit(
+                "BEGIN; UPDATE shop.stock SET count = -1 WHERE id = 1; DELETE FROM shop.orders WHERE id = 1; COMMIT")
+            try await site.primary.execute("UPDATE shop.stock SET count = 5 WHERE id = 2; UPDATE shop.notes SET body = '[3]' WHERE id = 2")
+            let sale = try await site.commit("SET binlog_transaction_compression = ON; UPDATE shop.stock SET count = count + 1")
+            let note = try await site.commit("UPDATE shop.notes SET body = '[4]' WHERE id = 1")
+            try await site.store()
+            // Only the log before the backup shows this table.
+            try await site.restoreDump()
+            try await site.onSpare("DROP TABLE shop.gate")
+            try await site.expectPitrRefusal("has or had: shop.gate", ["--to-end"])
+
+            try await site.restoreDump()
+            try await site.expectPitrRefusal("--before \(sale) --skip \(wrong)", ["--to-end", "--skip", wrong])
+            let first = try await site.pitr(["--before", site.gtid(afterBackup: 4), "--skip", wrong, "--run"])
+            try #require(first.status == .code(0), "\(first.errors)")
+            try await site.expectPitrRefusal("\(sale) changes a row of shop.stock", ["--to-end"])
+            try await site.expectPitrRefusal("--before \(note) ", ["--to-end", "--skip", sale])
+            let second = try await site.pitr(["--to-end", "--skip", sale, "--skip", note, "--run"])
+            #expect(second.status == .code(0), "\(second.errors)")
+            let rows = try await site.spare.query("SELECT count FROM shop.stock; SELECT order_id, body FROM shop.notes")
+            #expect(rows == [["0"], ["5"], ["1", "[1]"], ["2", "[3]"]])
+        }
+
         @Test("MySQL 5.7 without a binlog is recovered, with a filter and a skipped transaction")
         func oldRelease() async throws {
             try await MySQLRelease.v57.require()

@@ -33,22 +33,55 @@ struct PitrForecast {
             "specify --time-zone \(other.timeZone) for this host's time zone, or --time-zone UTC")
     }
 
-    /// What a person should know before the run.
-    var warnings: [String] {
-        guard plan.filter != nil, let statement = analysis.rowStatements.values.min(by: { $0.microseconds < $1.microseconds }) else {
-            return []
+    /// Checks that the server has all tables that are known to belong to its backup.
+    ///
+    /// - Parameter isPrimaryCaseSensitive: whether `Orders` and `orders` are two tables there.
+    func check(_ inventory: TableInventory, isPrimaryCaseSensitive: Bool) throws(ToolError) {
+        if plan.server.ignoresLetterCase, isPrimaryCaseSensitive, let name = analysis.capitalized ?? inventory.capitalized {
+            throw .refusal(
+                "it ignores the letter case of table names but the primary does not, so it can confuse \(name.plainText) with"
+                    + " \(name.lowercased.plainText)",
+                "restore the backup on a server that was initialized with lower_case_table_names=0")
         }
-        return [
-            "the cluster log has statement-based changes, such as \(statement.shown); --database cannot detect which databases their"
-                + " triggers and stored functions change"
-        ]
+        let missing = inventory.missing(in: self)
+        guard !missing.isEmpty, plan.server.ownChannel?.isApplying != true else { return }
+        throw .refusal(
+            "it is missing tables that the primary has or had: \(missing.map(\.plainText).briefList)",
+            hint(for: missing) + "; if you left tables out on purpose, create them empty after SET sql_log_bin = 0")
     }
 
-    /// Those of the primary's tables and databases that the server will lack at the recovery point.
-    func lacking(of primary: Set<TableName>) -> Set<TableName> {
-        primary.filter { name in
-            let isThere = name.table.isEmpty ? contents.databases.contains(name.database) : contents.tables.contains(name)
-            return includes(name) && !isThere && !analysis.created.contains(name)
+    /// Checks that the filter keeps no statement from changing its databases, and lets none use other databases. MySQL logs only the
+    /// statement, and not what its triggers, stored functions and views do.
+    ///
+    /// - Parameter readPrograms: returns the database and the text of each of those on the server; nil if some may be hidden.
+    func checkStatements(_ readPrograms: () throws(ToolError) -> [(database: String, text: String)]?) throws(ToolError) {
+        guard let filter = plan.filter, let first = analysis.rowStatements.values.min(by: { $0.microseconds < $1.microseconds }) else {
+            return
+        }
+        if analysis.definers.isEmpty, databases.isSuperset(of: analysis.rowStatements.keys), let programs = try readPrograms() {
+            let others = databases.subtracting(filter.databases).subtracting(SQLText.systemDatabases)
+            let mayCross = programs.contains { database, text in
+                (filter.includes(database) ? Array(others) : filter.databases).contains { text.lowercased().contains($0.lowercased()) }
+            }
+            guard mayCross else { return }
+        }
+        throw .refusal(
+            "the cluster log has statement-based changes, such as \(first.shown), whose triggers, stored functions or views may cross"
+                + " the limits of --database",
+            "restore a backup of all databases, and omit --database")
+    }
+
+    /// Those of these tables and databases that the server lacks, and that the replay neither creates nor drops.
+    func lacking(of names: Set<TableName>) -> Set<TableName> {
+        names.filter { name in
+            let database = TableName(database: name.database, table: "")
+            let isThere =
+                name.table.isEmpty
+                ? contents.databases.contains(name.database) || analysis.ensuredDatabases.contains(name.database)
+                : contents.tables.contains(name) || analysis.views.contains(name)
+            let isReplayed = [name, database].contains { analysis.created.contains($0) || analysis.dropped.contains($0) }
+            let isData = !SQLText.systemDatabases.contains(name.database) && name.database != progressDatabase
+            return isData && includes(name) && !isThere && !isReplayed
         }
     }
 
@@ -104,15 +137,19 @@ struct PitrForecast {
         }
         let missing = Set(absent + analysis.created.filter { !databases.contains($0.database) && !isNew($0) }).filter(includes).sorted()
         guard !missing.isEmpty else { return }
-        let own = contents.databases.subtracting(SQLText.systemDatabases)
-        let hint: String =
-            !plan.skip.isEmpty && missing.contains { databases.contains($0.database) }
-            ? "a skipped transaction may create these tables; otherwise the backup is not fully loaded"
-            : own.isEmpty || missing.contains { databases.contains($0.database) }
-                ? "the backup is not fully loaded, or was taken without these tables; load the full backup on an empty server"
-                : "the backup is not fully loaded, or has only some databases; to recover only those databases, use "
-                    + ReplayFilter(databases: Array(own)).optionText
-        throw .refusal("it is missing tables that the cluster log changes: \(missing.map(\.plainText).briefList)", hint)
+        let maySkipCreation = !plan.skip.isEmpty && missing.contains { databases.contains($0.database) }
+        throw .refusal(
+            "it is missing tables that the cluster log changes: \(missing.map(\.plainText).briefList)",
+            maySkipCreation ? "a skipped transaction may create these tables; otherwise the backup is not fully loaded" : hint(for: missing)
+        )
+    }
+
+    private func hint(for missing: [TableName]) -> String {
+        let (databases, own) = (databases, contents.databases.subtracting(SQLText.systemDatabases))
+        return own.isEmpty || missing.contains { databases.contains($0.database) }
+            ? "the backup is not fully loaded, or was taken without these tables; load the full backup on an empty server"
+            : "the backup is not fully loaded, or has only some databases; to recover only those databases, use "
+                + ReplayFilter(databases: Array(own)).optionText
     }
 
     /// Whether the log creates a table and its database, and no rows of it can be missing. After two statements with IF NOT EXISTS, the table may

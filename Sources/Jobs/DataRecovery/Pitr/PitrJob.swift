@@ -54,6 +54,7 @@ package struct PitrJob: PlannedJob {
         let log = try nodes.log()
         try restored.check(lowerCaseTableNames: log.lowerCaseTableNames)
         try restored.check(release: log.release)
+        try restored.checkCollations(upstream: log.release, on: mysql)
         var plan = try request.plan(for: restored, to: point, beforePoint: try status.set(point.gtidSetBefore), log)
         plan.tls = source.isCluster ? status.tlsSettings.replicas : nil
         if !plan.isAtRecoveryPoint, nodes.tls.isVerified, plan.tls?.isVerified != true {
@@ -62,24 +63,25 @@ package struct PitrJob: PlannedJob {
                     + " for replicas")
         }
         var report = PitrReport(plan, server: mysql.endpoint, point: point, skipped: await Self.describe(plan.skip, client))
+        let node = try nodes.node(for: plan)
+        let forecast = try Self.forecast(plan, mysql, try nodes.scan(at: node), log, dialogue)
+        try forecast.check(systemTimeZone: log.systemTimeZone)
+        try forecast.checkStatements { () throws(ToolError) in try restored.storedPrograms(on: mysql) }
+        let last = point.previous.flatMap { try? GTID(parsing: $0.gtid) }
+        let inventory = try await TableInventory(for: forecast, last: last, nodes, at: node, purged: log.purged, client)
+        try forecast.check(inventory, isPrimaryCaseSensitive: log.lowerCaseTableNames == 0)
+        report.missingTables = inventory.primary == nil ? nil : []
         if plan.isAtRecoveryPoint {
             if !dialogue.isDryRun { report.executedGTIDSet = restored.facts.executed.compactText }
             replay = nil
         } else {
-            let node = try nodes.node(for: plan)
-            let forecast = try Self.forecast(plan, mysql, try nodes.scan(at: node), log, dialogue)
+            if let conflict = try await SkipCheck.conflict(in: plan, on: mysql, try nodes.scan(at: node), purged: log.purged, client) {
+                throw conflict.refusal(of: plan)
+            }
             plan.filteredOut = plan.filter?.otherDatabaseStatements(in: forecast.analysis) ?? GTIDSet()
             plan.filteredXA = plan.filter?.otherXATransactions(in: forecast.analysis) ?? GTIDSet()
-            try forecast.check(systemTimeZone: log.systemTimeZone)
-            for warning in restored.warnings(at: mysql.endpoint, readingFrom: node, log) + forecast.warnings { dialogue.warn(warning) }
-            if !plan.skip.isEmpty {
-                dialogue.warn(
-                    "with --skip, the server's data differs from that of the cluster's servers under the same GTIDs;"
-                        + " do not use it as their replica"
-                )
-            }
+            for warning in restored.warnings(at: mysql.endpoint, readingFrom: node) { dialogue.warn(warning) }
             report.add(forecast.analysis, statements: plan.beginning(from: node, user: nodes.user, password: nil))
-            report.missingTables = Self.missingTables(forecast, nodes, at: node, log)
             replay = (node, forecast)
         }
         (self.mysql, self.client, self.nodes, time) = (mysql, client, nodes, request.time)
@@ -120,7 +122,9 @@ package struct PitrJob: PlannedJob {
             }
         }
         var report = report
-        report.executedGTIDSet = try await recover(from: replay.node, dialogue).compactText
+        let executed = try await recover(from: replay.node, dialogue)
+        try await checkSkips(after: executed)
+        report.executedGTIDSet = executed.compactText
         report.events = events
         try addResults(to: &report, dialogue)
         try dialogue.print(result: report) { report.resultText }
@@ -151,25 +155,9 @@ package struct PitrJob: PlannedJob {
         var analysis = LogAnalysis(ignoresLetterCase: ignoresCase)
         analysis.concerns = { filter?.includes($0) ?? true }
         // The purged ones that the server lacks are after the recovery point.
-        try scan.read(after: plan.server.facts.executed.union(plan.skip).union(log.purged), before: plan.before, into: &analysis)
+        let excluded = plan.server.facts.executed.union(plan.skip).union(log.purged)
+        if !plan.isAtRecoveryPoint { try scan.read(after: excluded, before: plan.bound, into: &analysis) }
         return PitrForecast(plan: plan, analysis: analysis, contents: contents)
-    }
-
-    /// The primary's tables that the server will lack, although the log does not create them after the recovery point; nil if that is not
-    /// known.
-    private static func missingTables(
-        _ forecast: PitrForecast, _ nodes: PitrNodes, at node: HostPort, _ log: PitrNodes.Log
-    ) -> [String]? {
-        let ignoresCase = forecast.plan.server.ignoresLetterCase
-        guard let all = nodes.primaryTables(at: node, in: forecast.contents.databases, ignoresLetterCase: ignoresCase) else { return nil }
-        var missing = forecast.lacking(of: all)
-        if !missing.isEmpty {
-            var later = LogAnalysis(ignoresLetterCase: ignoresCase)
-            let excluded = forecast.plan.goal.subtracting(forecast.plan.skip).union(log.purged)
-            guard (try? nodes.scan(at: node).read(after: excluded, before: nil, into: &later)) != nil else { return nil }
-            missing.subtract(later.created)
-        }
-        return missing.sorted().map(\.plainText)
     }
 
     // MARK: - Changing the server
@@ -190,6 +178,14 @@ package struct PitrJob: PlannedJob {
                 + " skip it with --skip \(skip.compactText)"
             throw error
         }
+    }
+
+    /// A transaction with another tag, or from a new primary, can come before ``PitrPlan/expectedNext``. The plan has not checked it.
+    private func checkSkips(after executed: GTIDSet) async throws(ToolError) {
+        guard !plan.skip.isEmpty, !executed.subtracting(plan.goal).isSubset(of: plan.server.facts.executed) else { return }
+        let scan = try nodes.scan(at: try nodes.node(for: plan))
+        let conflict = try await SkipCheck.conflict(in: plan, on: mysql, scan, purged: try nodes.log().purged, client)
+        if let conflict, executed.contains(conflict.gtid) { throw conflict.damage }
     }
 
     /// The log may have dropped the command's account, so a question that fails is only a warning.

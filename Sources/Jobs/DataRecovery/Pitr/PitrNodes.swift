@@ -65,7 +65,7 @@ struct PitrNodes {
 
     /// The primary's databases, with an empty table, and its tables in those of `databases`; nil if the node does not show them to the user.
     ///
-    /// - Parameter ignoresLetterCase: whether `databases` and the result are in lower case.
+    /// - Parameter ignoresLetterCase: whether `databases` are in lower case.
     func primaryTables(at node: HostPort, in databases: Set<String>, ignoresLetterCase: Bool) -> Set<TableName>? {
         guard let session = try? session(at: node) else { return nil }
         func names(_ question: String) -> [String]? {
@@ -73,10 +73,10 @@ struct PitrNodes {
         }
         func folded(_ name: String) -> String { ignoresLetterCase ? name.lowercased() : name }
         guard let all = names("SHOW DATABASES")?.filter({ !SQLText.systemDatabases.contains($0) }), !all.isEmpty else { return nil }
-        var found = Set(all.map { TableName(database: folded($0), table: "") })
+        var found = Set(all.map { TableName(database: $0, table: "") })
         for database in all where databases.contains(folded(database)) {
             guard let tables = names("SHOW TABLES FROM \(SQLText.identifier(database))") else { return nil }
-            found.formUnion(tables.map { TableName(database: folded(database), table: folded($0)) })
+            found.formUnion(tables.map { TableName(database: database, table: $0) })
         }
         return found
     }

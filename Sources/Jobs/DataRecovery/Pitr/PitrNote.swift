@@ -4,8 +4,8 @@ import Common
 /// machine.
 ///
 /// It is a comment at the beginning of the variable `init_replica`, saved with `SET PERSIST`. A table would need a write, and a server
-/// with `super_read_only` has no other place for a text. After a recovery with a filter the note stays, because the server's GTIDs no longer
-/// show what its other tables lack.
+/// with `super_read_only` has no other place for a text. After a recovery with a filter or with skipped transactions the note stays,
+/// because the server's GTIDs no longer show what its tables lack.
 ///
 ///     /* kingbus_pitr before=3e11fa47-71ca-11e1-9e33-c80aa9429562:23 skip= saved=no replica_parallel_workers=4 sync_binlog=1 */
 struct PitrNote: Hashable {

@@ -39,14 +39,19 @@ struct PitrPlan {
     var tls: LinkTLS?
     /// Whether the applier stops at ``goal`` by itself. Only for a server that is never restarted; MySQL may then use a single worker.
     var stopsApplier: Bool = false
+    /// At the end of the log: the GTID that the primary will probably commit next; nil if the server may also get newer transactions.
+    var expectedNext: GTID?
 
     private var dialect: PitrDialect { server.dialect }
+
+    /// The transaction before which the node ends the dump.
+    var bound: GTID? { before ?? expectedNext }
 
     /// The transactions to apply.
     var missing: GTIDSet { goal.subtracting(server.facts.executed).subtracting(skip) }
 
     /// Whether a run has nothing to do.
-    var isAtRecoveryPoint: Bool { missing.isEmpty && server.note == nil }
+    var isAtRecoveryPoint: Bool { missing.isEmpty && skip.isSubset(of: server.facts.executed) && server.note == nil }
 
     // MARK: - Refusals
 
@@ -77,11 +82,9 @@ struct PitrPlan {
             throw .refusal(
                 "--skip lists transactions that are not before the recovery point: \(outside.briefText)", "remove them from --skip")
         }
-        let applied = skip.intersection(executed).subtracting(server.note?.skipped ?? GTIDSet())
+        let applied = skip.intersection(executed).subtracting(server.skipped)
         guard applied.isEmpty else {
-            throw .refusal(
-                "it has already executed GTIDs listed in --skip: \(applied.briefText)",
-                "restore an older backup; if a completed recovery already skipped these GTIDs, remove them from --skip")
+            throw .refusal("it has already executed GTIDs listed in --skip: \(applied.briefText)", "restore an older backup")
         }
         guard !dialect.isOld || skip.count <= Self.maxSkipsOfOldServer else {
             throw .refusal(
@@ -120,11 +123,7 @@ struct PitrPlan {
 
     private func checkUnfinished() throws(ToolError) {
         guard let note = server.note else { return }
-        let skipped = note.skipped.intersection(server.facts.executed)
-        guard skipped.isSubset(of: skip) else {
-            throw .refusal(
-                "an unfinished recovery skipped \(skipped.briefText)", "add these GTIDs to --skip, or restore the backup again")
-        }
+        let skipped = server.skipped
         // Between this check and the first statement, it could apply what the new plan excludes.
         if server.ownChannel?.isApplying == true, note.before != before || skipped != skip || note.filter != filter {
             let options =
@@ -183,7 +182,7 @@ struct PitrPlan {
         statements += dialect.setting(wantedValues) + dialect.skipping(skipped.subtracting(server.facts.executed))
         let checks = ChannelTLS().raised(to: tls ?? LinkTLS()).options(replacing: ChannelTLS()).filter { $0 != "SSL=1" }
         let options = [
-            "USER=\(SQLText.quoted(Self.login(of: user, before: before)))", "PASSWORD=\(password.map(SQLText.quoted) ?? "'…'")",
+            "USER=\(SQLText.quoted(Self.login(of: user, before: bound)))", "PASSWORD=\(password.map(SQLText.quoted) ?? "'…'")",
             "AUTO_POSITION=1", "CONNECT_RETRY=1", "RETRY_COUNT=86400", "SSL=\(server.hasTLS ? 1 : 0)",
         ]
         return statements + [dialect.changeSource(to: node, options: options + checks)] + dialect.filtering(filter) + [start]
@@ -206,8 +205,8 @@ struct PitrPlan {
     private var cleaning: [String] {
         var note = note
         let statements = (dialect.isOld && filter != nil ? dialect.filtering(nil) : []) + restoring
-        guard filter == nil else {
-            (note.before, note.skipped, note.formerValues, note.hasEnded) = (nil, GTIDSet(), [:], true)
+        guard filter == nil, skip.isEmpty else {
+            (note.before, note.formerValues, note.hasEnded) = (nil, [:], true)
             return statements + ["\(dialect.save) \(noting(note.text))"]
         }
         if note.wasSaved || dialect.isOld { return statements + ["\(dialect.save) \(noting(note.formerText))"] }

@@ -31,7 +31,7 @@ struct PitrReport: Encodable {
     /// The last of the removals, in the order of the log.
     var removals: [Removal] = []
     var removalCount: Int = 0
-    /// The primary's tables that the server lacks at the recovery point; nil if they were not compared.
+    /// Empty if the server has all tables of the primary; nil if only the log was compared. A server that lacks a table is refused.
     @Nullable var missingTables: [String]? = nil
     /// With … for the password.
     var statements: [String] = []
@@ -112,12 +112,8 @@ struct PitrReport: Encodable {
 
     /// A truncated dump has the GTIDs of a complete one.
     private var tablesText: String {
-        guard let missingTables else {
-            return "The server's list of tables was not compared with the primary's; see pitr.md for how to enable this check.\n"
-        }
-        guard !missingTables.isEmpty else { return "" }
-        return "The server is missing tables that the primary has, so the backup may not be fully loaded: "
-            + "\(missingTables.briefList.onOneLine)\n"
+        guard missingTables == nil else { return "" }
+        return "The server has the tables that the log shows. To compare with all tables of the primary, see pitr.md.\n"
     }
 
     /// What `--run` would do.
@@ -131,6 +127,7 @@ struct PitrReport: Encodable {
     var resultText: String {
         var lines = ["\(server) is at the \(place), and has server_id \(serverID)."]
         if !databases.isEmpty { lines.append("Changes were applied only to \(databases.briefList). Do not use the other databases.") }
+        if skippedCount > 0 { lines.append("It has the GTIDs of the skipped transactions, so do not use it as a replica of the cluster.") }
         if let prepared = preparedXA, !prepared.isEmpty {
             lines.append("These XA transactions are prepared, and hold locks. Resolve each with XA COMMIT or XA ROLLBACK:")
             lines += prepared.map { "  \($0)" }

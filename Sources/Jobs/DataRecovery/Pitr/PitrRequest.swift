@@ -40,13 +40,16 @@ package struct PitrRequest {
     /// Finds the recovery point for a server with these transactions.
     func recoveryPoint(after executed: GTIDSet, _ client: AdminClient) async throws(ToolError) -> LocateAnswer {
         let target: LocateTarget = time.map { .time($0.microseconds) } ?? before.map { .gtid($0) } ?? .end
-        let point: LocateAnswer = try await client.locate(target, after: executed).decoded()
+        let answer = try await client.locate(target, after: executed)
+        let point: LocateAnswer = try answer.decoded()
+        try point.checkEndIsKnown(hasLeader: answer.hasLeader, gtidOption: "--before")
         guard point.transaction != nil || toEnd else {
             throw .refusal(
                 "the cluster log has no transaction at or after that time"
                     + (point.previous.map { "; its last transaction was at \($0.time)" } ?? ""),
                 "check --time-zone (\(timeZone ?? "UTC")), or use --to-end")
         }
+        if time != nil { try point.checkTimeIsRetained(gtidOption: "--before") }
         return point
     }
 
@@ -55,11 +58,16 @@ package struct PitrRequest {
         for restored: RestoredServer, to point: LocateAnswer, beforePoint: GTIDSet, _ log: PitrNodes.Log
     ) throws(ToolError) -> PitrPlan {
         let names = Set(databases.map { restored.ignoresLetterCase ? $0.lowercased() : $0 }).sorted()
-        let plan = PitrPlan(
+        var plan = PitrPlan(
             server: restored, before: try point.transaction.map(Self.gtid(of:)),
             goal: toEnd ? beforePoint.union(log.executed) : beforePoint,
-            skip: skip.reduce(GTIDSet()) { $0.union($1) }, workers: workers, isWithoutSync: isWithoutSync,
+            skip: skip.reduce(restored.skipped) { $0.union($1) }, workers: workers, isWithoutSync: isWithoutSync,
             filter: names.isEmpty ? nil : ReplayFilter(databases: names), acceptedErrant: acceptedErrant.reduce(GTIDSet()) { $0.union($1) })
+        // A transaction that is committed after the plan was made could bring a skipped change back.
+        if plan.before == nil, !plan.skip.isEmpty, let last = try point.previous.map(Self.gtid(of:)) {
+            let numbers = plan.goal.entries.first { $0.tsid == last.tsid }?.ranges.last
+            plan.expectedNext = GTID(tsid: last.tsid, number: (numbers?.last ?? last.number) + 1)
+        }
         if let note = restored.note, note.before != plan.before, let until, TimeText.isTimeOfDay(until) {
             throw .refusal(
                 "an unfinished recovery has a different recovery point, and \(until) may now refer to a different day",

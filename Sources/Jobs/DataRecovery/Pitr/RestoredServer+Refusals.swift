@@ -52,6 +52,18 @@ extension RestoredServer {
         )
     }
 
+    /// A dump of MySQL 5.7 omits the default collation of utf8mb4. A later release has another default, which compares text differently.
+    func checkCollations(upstream: ServerVersion?, on mysql: MySQLSession) throws(ToolError) {
+        guard let upstream, upstream < ServerVersion(8, 0, 0), facts.release >= ServerVersion(8, 0, 0) else { return }
+        let query =
+            "SELECT CONCAT(table_schema, '.', table_name), collation_name FROM information_schema.columns"
+            + " WHERE collation_name LIKE 'utf8mb4%0900%' AND table_schema NOT IN (\(SQLText.list(SQLText.systemDatabases))) LIMIT 1"
+        guard let found = try mysql.rows(query).first else { return }
+        throw .refusal(
+            "\(found[0]) has the collation \(found[1]) on it, which the primary's MySQL 5 does not have",
+            "restore the backup on the primary's MySQL version")
+    }
+
     /// A dump sets `gtid_purged` before its first table, so the GTIDs do not show that its load has ended. `super_read_only` would break it.
     func check(_ sessions: ServerSessions) throws(ToolError) {
         guard !sessions.writers.isEmpty else { return }
@@ -63,23 +75,14 @@ extension RestoredServer {
     /// What a person should know before it applies the log.
     ///
     /// - Parameter endpoint: its address.
-    func warnings(at endpoint: String, readingFrom node: HostPort, _ log: PitrNodes.Log) -> [String] {
+    func warnings(at endpoint: String, readingFrom node: HostPort) -> [String] {
         var warnings: [String] = []
-        if ignoresLetterCase, log.lowerCaseTableNames == 0 {
-            warnings.append(
-                "table names are case-insensitive on this server but not on the primary (lower_case_table_names);"
-                    + " a statement may change the wrong table")
-        }
         if node.isLoopback || node.isWildcard, HostPort(parsing: endpoint)?.isLoopback == false {
             warnings.append("\(node) is reachable only from the node's own host; set --mysql-advertise on the node")
         }
         if mayHangWithWorkers {
             warnings.append(
                 "the applier runs single-threaded, because this MySQL version can hang with parallel workers and relay_log_space_limit")
-        }
-        if let primary = log.release, primary < ServerVersion(8, 0, 0), facts.release >= ServerVersion(8, 0, 0) {
-            warnings.append(
-                "the primary runs MySQL 5, and may not support the collations that tables get on this server; use the primary's version")
         }
         if dialect.isOld {
             warnings.append("MySQL \(facts.version) loses the recovery settings on restart; always start it with \(startOptions)")

@@ -42,6 +42,9 @@ struct RestoredServer {
     /// The filter with which it has got transactions; nil if all its tables are at its GTIDs.
     var usedFilter: ReplayFilter? { lastNote.flatMap { facts.executed.isSubset(of: $0.unfiltered) ? nil : $0.filter } }
 
+    /// The transactions that earlier runs have skipped. Their rows stay protected in all later runs.
+    var skipped: GTIDSet { lastNote?.skipped.intersection(facts.executed) ?? GTIDSet() }
+
     /// The channel of an unfinished recovery. Without a note, a channel with this name is not the command's.
     var ownChannel: ReplicationChannel? { note == nil ? nil : facts.channels.first { $0.name == dialect.channel } }
 

@@ -43,6 +43,24 @@ extension ServerContents {
     }
 }
 
+extension RestoredServer {
+    /// The database and the text of each trigger, stored routine and view; nil if the account may not see them all.
+    func storedPrograms(on mysql: MySQLSession) throws(ToolError) -> [(database: String, text: String)]? {
+        guard ["TRIGGER", "SHOW VIEW"].allSatisfy({ facts.grants?.has($0) ?? true }) else { return nil }
+        var programs: [(database: String, text: String)] = []
+        for (table, schema, text) in [
+            ("triggers", "trigger_schema", "action_statement"), ("routines", "routine_schema", "routine_definition"),
+            ("views", "table_schema", "view_definition"),
+        ] {
+            let query = "SELECT \(schema), \(text) FROM information_schema.\(table) WHERE \(schema) NOT IN"
+            programs += try mysql.rows("\(query) (\(SQLText.list(SQLText.systemDatabases)))").map {
+                (ignoresLetterCase ? $0[0].lowercased() : $0[0], $0[1])
+            }
+        }
+        return programs.contains(where: \.text.isEmpty) ? nil : programs
+    }
+}
+
 extension TableName {
     /// `shop.orders`; `shop.*` for a database.
     var plainText: String { "\(database).\(table.isEmpty ? "*" : table)" }

@@ -87,6 +87,8 @@ struct LogAnalysis: LogVisitor {
     private(set) var timeZones: Set<String> = []
     /// The first statement whose result can depend on the time zone of the server's machine.
     private(set) var systemZoneStatement: ScannedStatement?
+    /// The first changed table or database with a capital letter in its name, as the log spells it.
+    private(set) var capitalized: TableName?
 
     /// The names of temporary tables. Only a session that logs statements shows them, and no backup has them.
     private var temporary: Set<TableName> = []
@@ -119,6 +121,7 @@ struct LogAnalysis: LogVisitor {
 
     mutating func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64) {
         guard !skipped.contains(gtid) else { return }
+        recordSpelling(of: table)
         let table = folded(table)
         need(table, gtid)
         if let activeXA { openXA[activeXA]??.insert(table) }
@@ -242,6 +245,7 @@ struct LogAnalysis: LogVisitor {
         switch ChangedTables(of: query, DatabaseRewrite()) {
         case .named(let names) where !names.isEmpty:
             let tables = names.map { folded(TableName(database: $0.database, table: $0.table)) }
+            for name in names { recordSpelling(of: TableName(database: name.database, table: name.table)) }
             link.changed = Set(tables.map(\.database))
             if statement.outline.verb == "CREATE", statement.outline.isTemporary { temporary.formUnion(tables) }
             if !isDefinition { for table in tables { need(table, statement.gtid) } }
@@ -258,6 +262,10 @@ struct LogAnalysis: LogVisitor {
             for database in link.changed where rowStatements[database] == nil { rowStatements[database] = statement }
         }
         if link.changed.union(link.named).count > 1, links[link] == nil { links[link] = statement }
+    }
+
+    private mutating func recordSpelling(of name: TableName) {
+        if ignoresLetterCase, capitalized == nil, name != name.lowercased { capitalized = name }
     }
 
     /// Whether the log has not shown yet that the name is free.

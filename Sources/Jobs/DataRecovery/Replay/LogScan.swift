@@ -35,10 +35,17 @@ protocol LogVisitor {
     mutating func take(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64)
     /// Gets a table whose rows a transaction changes. A table is left out if no other one, and no statement but `BEGIN`, came since its last time.
     mutating func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64)
+
+    /// Whether it gets the next TABLE_MAP or row event of a transaction as a whole. The default is false.
+    func needsEvent(_ type: EventType, of gtid: GTID) -> Bool
+    /// Gets such an event.
+    mutating func take(event: RawSpan, _ type: EventType, _ checksum: ChecksumAlgorithm, of gtid: GTID) throws(CodecError)
 }
 
 extension LogVisitor {
     var needsTablesOfEachTransaction: Bool { false }
+    func needsEvent(_ type: EventType, of gtid: GTID) -> Bool { false }
+    func take(event: RawSpan, _ type: EventType, _ checksum: ChecksumAlgorithm, of gtid: GTID) {}
 }
 
 /// Reads the statements and the names of changed tables at a node's MySQL port. It decodes no rows.
@@ -52,11 +59,16 @@ struct LogScan {
 
     /// Reads the transactions that are neither in `excluded` nor purged, up to the present end of the log. Blocks.
     ///
-    /// - Parameter before: the scan ends before this transaction; nil for the end.
+    /// - Parameters:
+    ///   - before: the scan ends before this transaction; nil for the end.
+    ///   - maxCount: the scan also ends after so many transactions.
+    ///   - maxBytes: the scan also ends after the transaction that exceeds this size.
     /// - Returns: the transactions that were read.
     @discardableResult
-    func read(after excluded: GTIDSet, before: GTID?, into visitor: inout some LogVisitor) throws(ToolError) -> GTIDSet {
-        var state = State()
+    func read(
+        after excluded: GTIDSet, before: GTID?, maxCount: UInt64 = .max, maxBytes: UInt64 = .max, into visitor: inout some LogVisitor
+    ) throws(ToolError) -> GTIDSet {
+        var (state, count, bytes) = (State(), UInt64(0), UInt64(0))
         let binlog: ServerBinlog
         do { binlog = try ServerBinlog(at: node, password: password, wanted: .init(excluded: excluded), follows: false) } catch {
             throw ToolError(error)
@@ -64,17 +76,20 @@ struct LogScan {
         while let file = try Self.nextFile(of: binlog) {
             var reader = try EventReader(ByteInput(path: file, of: binlog))
             while let header = try reader.next() {
+                bytes += UInt64(header.eventLength)
                 guard header.type != .transactionPayload else {
                     try state.takePayload(&reader, &visitor)
                     continue
                 }
                 if header.type == .query || header.type == .executeLoadQuery { try reader.loadHead(upTo: Self.maxEventBytes) }
+                if state.isNeeded(header, by: visitor) { try reader.loadWhole() }
                 do throws(CodecError) {
                     if header.type == .formatDescription { reader.adopt(try FormatDescriptionEvent(decoding: reader.head)) }
                     try state.take(header, reader.head, reader.checksum, &visitor)
                 } catch { throw reader.damage(error.reason) }
                 if header.type.opensGroup, let gtid = state.gtid {
-                    guard gtid != before else { return state.seen }
+                    guard gtid != before, count < maxCount, bytes <= maxBytes else { return state.seen }
+                    count += 1
                     state.seen.insert(gtid)
                 }
                 try reader.finish(verifying: false)
@@ -102,6 +117,7 @@ struct LogScan {
                 (gtid, microseconds) = (first.gtid, TransactionHead(header, commitTime: first.commitTime).commitTime)
             }
             guard let gtid else { return }
+            if isNeeded(header, by: visitor) { try visitor.take(event: event, header.type, checksum, of: gtid) }
             switch header.type {
             case .query:
                 let query = try QueryEvent(decoding: event, checksum: checksum)
@@ -113,6 +129,12 @@ struct LogScan {
             case .tableMap: if let table = try newTable(event) { visitor.take(rowsOf: table, of: gtid, at: microseconds) }
             default: break
             }
+        }
+
+        /// Whether an event is a TABLE_MAP or a row event that the visitor needs as a whole.
+        func isNeeded(_ header: EventHeader, by visitor: borrowing some LogVisitor) -> Bool {
+            guard header.type == .tableMap || header.rowsType != nil, let gtid else { return false }
+            return visitor.needsEvent(header.type, of: gtid)
         }
 
         /// Reads all of a compressed transaction, and finishes its event. Its last rows may be of any table.
@@ -127,7 +149,8 @@ struct LogScan {
             try reader.finish(from: start) { piece throws(CodecError) in
                 var input = ByteReader(piece)
                 while case .event(let inner) = try events.next(&input) {
-                    if inner.type == .query || inner.type == .tableMap { try take(inner, events.event, .none, &visitor) }
+                    guard inner.type == .query || inner.type == .tableMap || inner.rowsType != nil else { continue }
+                    try take(inner, events.event, .none, &visitor)
                 }
             }
         }
