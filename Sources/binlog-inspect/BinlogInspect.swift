@@ -19,8 +19,9 @@ struct BinlogInspect: ParsableCommand {
             transaction.
 
             sql prints a script that replays the changes. Pipe it to mysql or mariadb. The tables must exist; session settings do not \
-            matter. If a change cannot be expressed as SQL (a LOAD DATA file, or columns whose names are not in the binlog), the script \
-            stops at that change and binlog-inspect exits with code 1.
+            matter. If a change cannot be expressed as SQL (a LOAD DATA file, or columns whose names are not in the binlog), or if a \
+            filter omits a statement that changes a selected table (such as TRUNCATE), the script ends before that change and \
+            binlog-inspect exits with code 1. All other formats mask the passwords and hashes of database accounts.
 
             transactions prints one line for each transaction: its time, GTID, thread, rows, tables, changed columns and statement.
 
@@ -110,8 +111,9 @@ struct BinlogInspect: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Mask the values of these columns (comma-separated), all values in statements that change rows, and the password hashes of "
-                + "database accounts. --redact passwords masks only the statement values and the hashes. May be repeated.",
+            "Mask the values of these columns (comma-separated), the columns that are generated from them, and all values in statements "
+                + "that change rows. No row is printed until each name has matched a column. --redact passwords masks only the statement "
+                + "values. May be repeated.",
             valueName: "columns"))
     var redact: [String] = []
 
@@ -315,8 +317,8 @@ struct BinlogInspect: ParsableCommand {
             }
             let files = inputs.compactMap(InputKind.files).flatMap(\.self)
             let output = ResultFile(try OutputFile(path: resultFile, mode: OutputFile.mode(replacing: resultFile, inputs: files)))
-            var inspection = Inspection(of: inputs, options, output: output)
-            try inspection.run()
+            try RedactedInspection.run(inputs, options, output: output)
+            if let loss = options.print.loss.error { throw loss }
             try output.finish()
             for note in options.print.rewrite.notes { options.logLine(note) }
         } catch {

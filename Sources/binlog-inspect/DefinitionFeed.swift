@@ -35,11 +35,9 @@ struct DefinitionFeed {
         // A server does not send the transactions that the filters leave out.
         let hasGaps = !options.filter.isEmpty && inputs.contains { InputKind(of: $0) == .server }
         let (rewrite, hints) = (options.print.rewrite, options.hints)
-        // Scripts rely on the keys and values of json and sql, and on how a condition compares a column that it names by its number.
-        let isForScripts =
-            [.json, .sql].contains(options.print.format) && !options.print.isHistory
-            || options.print.rows.conditions.contains(where: \.comparesNumbered)
-        makeCreated = namesNoColumns || hasGaps || isForScripts || schema != nil ? nil : { CreatedTables(rewrite: rewrite, hints: hints) }
+        // Even for scripts, --redact needs to know the generated columns.
+        let needsCreated = !options.print.isForScripts || redaction != nil && isWatching
+        makeCreated = namesNoColumns || hasGaps || !needsCreated || schema != nil ? nil : { CreatedTables(rewrite: rewrite, hints: hints) }
         guard schema != nil || options.print.tellsStory || options.print.redaction != nil else { return }
         guard !isWatching else {
             schema?.watch()

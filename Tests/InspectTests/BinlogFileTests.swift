@@ -224,8 +224,9 @@ import Testing
     func threads(format: PrintOptions.Format) throws {
         // SQL needs the names of columns.
         let files = Array(repeating: Corpus.path(format == .sql ? "rows-mysql-9.7.4-full.000001" : Self.shapes), count: 60)
-        let one = try Inspected(files, InspectOptions(print: PrintOptions(format: format)))
-        let several = try Inspected(files, InspectOptions(print: PrintOptions(format: format), threadCount: 4))
+        let filter = try Corpus.filter(for: format)
+        let one = try Inspected(files, InspectOptions(filter: filter, print: PrintOptions(format: format)))
+        let several = try Inspected(files, InspectOptions(filter: filter, print: PrintOptions(format: format), threadCount: 4))
         #expect(one.error == nil && several.error == nil)
         #expect(one.lines == several.lines && !one.lines.isEmpty)
     }
@@ -274,7 +275,8 @@ import Testing
         bytes[bytes.count / 2] ^= 4
         let folder = try TemporaryFolder()
         let path = try folder.write(bytes)
-        #expect(try Inspected([path], InspectOptions(print: PrintOptions(format: format))).error?.code == .damaged)
+        let options = InspectOptions(filter: try Corpus.filter(for: format), print: PrintOptions(format: format))
+        #expect(try Inspected([path], options).error?.code == .damaged)
     }
 
     @Test("a summary counts rows by table and lists the largest transactions")

@@ -60,7 +60,8 @@ import Testing
             var options = InspectOptions(threadCount: 2)
             options.print.rows.conditions = [try RowCondition(parsing: condition)]
             options.print.notices = WarnOnce { line in told.withLock { $0.append(line) } }
-            #expect(try Inspected([path], options).rows.count == (toldCount == 0 ? 3 : 0))
+            let shown = try Inspected([path], options)
+            #expect(shown.rows.count == (toldCount == 0 ? 3 : 0) && shown.error?.code == (toldCount == 0 ? nil : .failure))
             let lines = told.withLock { $0 }
             #expect(lines.count == toldCount && lines.allSatisfy { $0.contains("add --schema") })
         }

@@ -1,3 +1,5 @@
+import ArgumentParser
+import BinlogInput
 import Common
 import Foundation
 import TestSupport
@@ -58,6 +60,13 @@ struct Inspected {
 }
 
 extension Corpus {
+    /// Omits the transaction with JSON that SQL cannot write exactly, if the format is SQL.
+    ///
+    /// - Parameter number: 11 in `rows-mysql-9.7.4-full.000001`, and 41 in `rows-mysql-9.7.4-minimal.000001`.
+    static func filter(for format: PrintOptions.Format, number: Int = 11) throws -> TransactionFilter {
+        try FilterOptions.parse(format == .sql ? ["--exclude-gtid", "bea2301e-e585-11f1-805c-02fc00000001:\(number)"] : []).transactions()
+    }
+
     /// Each file with its number of events.
     static let files: [(name: String, eventCount: Int)] = [
         ("mysql-5.5-form.000001", 28), ("mysql-5.7-form-gtid.000001", 31), ("mysql-5.7-form-gtid.000002", 13),

@@ -14,7 +14,7 @@ import Testing
         _ paths: [String] = [path], from start: UInt64 = 0, to stop: UInt64? = nil,
         _ format: PrintOptions.Format = .text
     ) throws -> Inspected {
-        var options = InspectOptions(print: PrintOptions(format: format))
+        var options = InspectOptions(filter: try Corpus.filter(for: format), print: PrintOptions(format: format))
         options.startPosition = start
         options.stopPosition = stop
         return try Inspected(paths, options)

@@ -45,7 +45,7 @@ import Testing
     @Test(.enabled(if: runsAllTests), arguments: removals)
     func `a note names the statement if the output leaves it out`(statement: String) throws {
         let table = ["--table", "shop.coupons"]
-        for (filter, format) in [(table, PrintOptions.Format.sql), (["--database", "shop"], .sql), (table + ["--where", "id=1"], .text)] {
+        for (filter, format) in [(table + ["--type", "delete"], PrintOptions.Format.sql), (table + ["--where", "id=1"], .text)] {
             let (isShown, notes) = try Self.inspect(statement, filter, format)
             #expect(!isShown && notes.contains { $0.hasPrefix("DDL that drops or empties") && !$0.contains("crm") }, "\(filter): \(notes)")
         }

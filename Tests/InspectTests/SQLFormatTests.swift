@@ -13,6 +13,7 @@ import Testing
     private func inspect(_ names: [String], _ rows: RowFilter = RowFilter(), limit: UInt64? = nil, threads: Int = 1) throws -> Inspected {
         var options = InspectOptions(threadCount: threads)
         options.print = PrintOptions(format: .sql, rows: rows, limit: limit)
+        if names.contains(Self.full) { options.filter = try Corpus.filter(for: .sql) }
         return try Inspected(names.map { $0.hasPrefix("/") ? $0 : Corpus.path($0) }, options)
     }
 
@@ -72,7 +73,8 @@ import Testing
 
     @Test("updates without the names of columns are refused, with the table's name")
     func minimal() throws {
-        let error = try #require(try inspect(["rows-mysql-9.7.4-minimal.000001"]).error)
+        let options = InspectOptions(filter: try Corpus.filter(for: .sql, number: 41), print: PrintOptions(format: .sql))
+        let error = try #require(try Inspected([Corpus.path("rows-mysql-9.7.4-minimal.000001")], options).error)
         #expect(error.code == .failure)
         #expect(error.reason.contains("binlog_row_metadata=FULL"))
     }
@@ -153,7 +155,7 @@ import Testing
         file.insert([[1]], table: 8)
         file.commit()
         let folder = try TemporaryFolder()
-        let lines = try inspect([try folder.write(file.bytes)]).lines.filter { $0.contains("INSERT") || $0.contains("NO_BACKSLASH") }
+        let lines = try inspect([try folder.write(file.bytes)]).lines.filter { $0.hasPrefix("INSERT") || $0.contains("NO_BACKSLASH") }
         #expect(lines.map { String($0.prefix(11)) } == ["SET @@SESSI", "INSERT INTO", "INSERT INTO"])
     }
 

@@ -1,5 +1,6 @@
 import BinlogInput
 import Common
+import Synchronization
 
 /// What is printed of the selected transactions, and how.
 struct PrintOptions: Sendable {
@@ -31,9 +32,32 @@ struct PrintOptions: Sendable {
     var writesInt64AsString = false
     /// Reports tables whose columns have no names or an unknown sign.
     var notices = WarnOnce { _ in }
+    /// Shared by all copies of the options.
+    let loss: FirstLoss = FirstLoss()
 
+    /// The name of ``AccountTables/database`` after `--rewrite-db`.
+    var accountDatabase: String { rewrite.newName(of: AccountTables.database) ?? AccountTables.database }
+    /// Whether a CREATE TABLE in the log must not give columns their names. Scripts rely on the keys and values of json and sql, and on how
+    /// a condition compares a column that it names by its number.
+    var isForScripts: Bool { [.json, .sql].contains(format) && !isHistory || rows.conditions.contains(where: \.comparesNumbered) }
     /// Whether the selection follows rows through new keys and names.
     var followsRows: Bool { isHistory || format == .history }
     /// Whether the output has entries that refer to earlier transactions. One thread must print them.
     var tellsStory: Bool { followsRows || format == .csv }
+}
+
+/// The first event that makes a history or a CSV file incomplete. The rest is still printed, and then the command fails.
+final class FirstLoss: Sendable {
+    private let first: Mutex<ToolError?> = Mutex(nil)
+
+    /// Nil if no changes are lost.
+    var error: ToolError? { first.withLock { $0 } }
+
+    /// Records an incident, or a fragment of a row event.
+    func record(_ type: EventType, in file: String, at offset: UInt64) {
+        let reason = "the output is incomplete, because changes were lost or cannot be shown (\(type) event)"
+        first.withLock {
+            $0 = $0 ?? ToolError(.failure, file: file, offset: offset, reason, hint: "select a time range without this event")
+        }
+    }
 }

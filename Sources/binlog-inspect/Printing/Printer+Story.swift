@@ -73,7 +73,8 @@ extension Printer {
             // Another row may get the key after a TRUNCATE.
             if let new, old != new { trail.set(new, isFollowed: wasFollowed && !isMatch) }
             if isUpdate, isMatch, !wasFollowed {
-                let key = name(of: rows, table)
+                // A misspelt name of --redact would not mask the key.
+                let key = options.redaction?.isMatched == false ? Redaction.mark : name(of: rows, table)
                 options.rows.sightings.take(
                     .otherKey, "before \(transactionName), a row had the key \(key); search for that key to see its earlier history")
             }

@@ -28,23 +28,52 @@ extension Printer {
         // SQL repeats the change in the table of that time.
         let printing = TablePrinting(options.format == .sql ? table : map, rows, counts: counts, isForSQL: options.format == .sql)
         printing.lastName = Self.names(of: printing.name, at: offset, in: file).last ?? printing.name
-        if let name, let redaction = options.redaction {
-            printing.hidden = redaction.hiddenColumns(of: map)
-            // No other table can have the column, so the warning need not wait for the end.
-            if options.rows.tables.count == 1, options.rows.tables[0].plainName != nil {
-                for line in redaction.takeWarnings(about: "the first rows of \(name.quoted.onOneLine)") {
-                    options.notices.logLine(about: line, line)
-                }
-            }
-        }
-        if !printing.hidden.isEmpty, table.columns.contains(where: { $0.name == nil }) {
-            options.notices.logLine(
-                about: "hiding \(table.printedName)",
-                "the column names of \(table.printedName) are unknown, so --redact may mask all columns")
-        }
-        if !selectsAll || tellsStory, options.format != .sql { printing.cascades = cascades(from: table, at: offset) }
+        if name != nil, options.format != .sql { mask(printing, map, at: offset) }
+        if !selectsAll || tellsStory { printing.cascades = cascades(from: table, at: offset) }
         return printing
     }
+
+    // MARK: - Masks
+
+    private func mask(_ printing: TablePrinting, _ map: TableMapEvent, at offset: UInt64) {
+        var masked: [Bool] = []
+        if let redaction = options.redaction {
+            let (defined, inputs) = definition(of: map, at: offset)
+            masked = redaction.maskedColumns(of: defined, inputs: inputs)
+            printing.awaitsRedaction = masked.contains(false)
+            if !printing.awaitsRedaction, map.columns.contains(where: { $0.name == nil }) {
+                options.notices.logLine(
+                    about: "masking \(map.printedName)",
+                    "the column names of \(map.printedName) are unknown, so --redact masks all columns; add --schema")
+            }
+        }
+        if map.database == options.accountDatabase, AccountTables.names.contains(map.table) {
+            masked = AccountTables.secretColumns(of: map).enumerated().map { $1 || !masked.isEmpty && masked[$0] }
+        }
+        if masked.contains(true) { printing.hidden = masked }
+    }
+
+    /// A table with its generated columns marked, as far as the schema or the statements in the log show them.
+    ///
+    /// - Returns: also the columns that its expressions read, in lower case; nil if they are not known.
+    private func definition(of map: TableMapEvent, at offset: UInt64) -> (table: TableMapEvent, inputs: Set<String>?) {
+        var defined = map
+        if case .same(let table)? = options.schema?.match(&defined, at: file.place.order(at: offset)) {
+            return (map, table.mentions.inExpressions.isEmpty ? nil : table.mentions.inExpressions)
+        }
+        if let survey = file.survey { try? survey.log.history.complete(&defined, at: survey.place.order(at: offset)) }
+        // The tables that a stream has created complete only an event without names.
+        var nameless = map
+        for index in nameless.columns.indices { nameless.columns[index].name = nil }
+        file.created?.complete(&nameless, at: file.place.order(at: offset))
+        var marked = map
+        for index in map.columns.indices where defined.columns[index].isGenerated || nameless.columns[index].isGenerated {
+            marked.columns[index].isGenerated = true
+        }
+        return (marked, nil)
+    }
+
+    // MARK: - Conditions
 
     /// A condition means the column that had its name at the time of a change, although another one may have it today.
     private func noteReusedNames(of table: TableMapEvent, _ today: TableToday) {
@@ -66,12 +95,9 @@ extension Printer {
         let remedy = options.schema == nil ? "add --schema, or use column numbers" : "the schema does not help; use column numbers"
         let line =
             "--where matches nothing in \(name): the binlog has no column names (binlog_row_metadata was not FULL); \(remedy), such as @1"
-        // A table that was not asked for by its name may not have the column.
-        if !followsRows, options.rows.tables.allSatisfy({ $0.text.contains { $0 == "*" || $0 == "?" } }) {
-            options.notices.logLine(about: "the names of \(name)", line)
-        } else {
-            options.rows.sightings.take(.nameless, line)
-        }
+        // With --follow, the sightings may never be reported.
+        options.notices.logLine(about: "the names of \(name)", line)
+        options.rows.sightings.take(.nameless, "\(name) was not searched; if it is not meant, omit it with --table or --exclude-table")
     }
 
     // MARK: - Foreign keys
@@ -98,19 +124,25 @@ extension Printer {
         }
     }
 
-    /// Notes it if the rows of an event may have changed selected ones without row events.
-    func noteCascades(_ bytes: RawSpan, _ event: RowsEvent, _ plan: RowPlan, _ table: TablePrinting) throws(CodecError) {
-        guard event.hasBefore, event.flags.isDisjoint(with: [.noForeignKeyChecks, .showsCascades]) else { return }
-        var found = event.hasAfter ? nil : table.cascades.first(where: \.isOnDelete)
-        if event.hasAfter, table.cascades.contains(where: { !$0.columns.isEmpty }) {
-            var rows = try RowReader(bytes, event: event, plan: plan)
-            while found == nil, try rows.next() {
-                for cascade in table.cascades { for column in cascade.columns where rows.changes(column: column) { found = cascade } }
-            }
+    /// The foreign key by which the rows of an event may have changed selected ones without row events; nil if there is none.
+    func cascade(
+        in bytes: RawSpan, _ event: RowsEvent, _ plan: RowPlan, _ table: TablePrinting
+    ) throws(CodecError) -> TablePrinting.Cascade? {
+        guard event.hasBefore, event.flags.isDisjoint(with: [.noForeignKeyChecks, .showsCascades]) else { return nil }
+        guard event.hasAfter else { return table.cascades.first(where: \.isOnDelete) }
+        guard table.cascades.contains(where: { !$0.columns.isEmpty }) else { return nil }
+        var rows = try RowReader(bytes, event: event, plan: plan)
+        while try rows.next() {
+            for cascade in table.cascades { for column in cascade.columns where rows.changes(column: column) { return cascade } }
         }
-        guard let found else { return }
+        return nil
+    }
+
+    /// Reports a cascade, or ends the SQL before it if the script does not repeat it.
+    mutating func handle(_ cascade: TablePrinting.Cascade, of table: TablePrinting) throws(CodecError) {
+        guard options.format != .sql else { return try checkOmitted(cascade, of: table) }
         let first = transaction.gtid.isEmpty ? "" : " (such as: \(String(decoding: transaction.gtid, as: UTF8.self)))"
-        options.rows.sightings.take(.cascade, found.note + first)
+        options.rows.sightings.take(.cascade, cascade.note + first)
         table.cascades = []
     }
 }

@@ -1,6 +1,6 @@
 import Common
 
-/// Prints values, unless `--redact` hides them.
+/// Prints values, unless they are masked.
 extension Printer {
     mutating func print(_ value: borrowing RowValue, of table: TablePrinting, as format: ValueFormat) {
         guard !table.hides(value.columnIndex) else { return sink.append(utf8: format == .json ? #"{"redacted":true}"# : Redaction.mark) }

@@ -29,6 +29,8 @@ struct Printer: ~Copyable {
     private let selectsKinds: Bool
     private let selectsThreads: Bool
     let selectsChanges: Bool
+    /// Whether all changes of each selected database are selected.
+    let selectsWholeDatabases: Bool
     private let hasConditions: Bool
     private let renames: Bool
     /// The details of an event's line, if they were written when the event was read; else empty.
@@ -48,9 +50,8 @@ struct Printer: ~Copyable {
     /// The current settings of the session for keys and backslashes.
     var checks = SessionChecks()
     var zone: SessionZone
+    var triggerChecks: TriggerChecks = TriggerChecks()
     private(set) var isMariaDB = false
-    /// Whether the server logs the changes that foreign keys make.
-    private(set) var writesCascades = false
 
     /// The name of the file without its folder, as a JSON string.
     private(set) var fileNameInJSON: [UInt8] = []
@@ -72,13 +73,16 @@ struct Printer: ~Copyable {
         selectsThreads = !options.rows.threads.isEmpty
         selectsChanges = options.rows.conditions.contains { $0.isChange || $0.isOutcome }
         hasConditions = !options.rows.conditions.isEmpty
+        selectsWholeDatabases =
+            options.rows.tables.isEmpty && options.rows.excludedTables.isEmpty && !options.rows.selectsRows && options.rows.threads.isEmpty
         renames = !options.rewrite.isEmpty
         zone = SessionZone(writers: options.writerZone ?? .serverDefault)
         writer = ValueWriter(writesInt64AsString: options.writesInt64AsString)
         (followsRows, tellsStory) = (options.followsRows, options.tellsStory)
         summary.intervals = IntervalSummary(seconds: options.interval)
         clientText.showsWhole = options.showsWholeStatements
-        clientText.redaction = options.redaction
+        clientText.accountDatabase = Array(options.accountDatabase.utf8)
+        clientText.masksValues = options.redaction != nil
     }
 
     var path: String { file.path }
@@ -95,6 +99,7 @@ struct Printer: ~Copyable {
         defer { sink.drain = nil }
         enter(work.contextFile ?? work.file)
         details.removeAll()
+        triggerChecks.removeAll()
         // The context has the tables that are still needed.
         transaction.begin()
         let wasEnough = isEnough
@@ -171,9 +176,7 @@ struct Printer: ~Copyable {
         tables.removeAll()
         decoder = next.description.map { RowDecoder(format: $0) }
         if let description = next.description { layout = EventLayout(description) }
-        let version = ServerVersion(parsing: next.description?.serverVersion ?? "")
-        isMariaDB = version.isMariaDB
-        writesCascades = !version.isMariaDB && version >= ServerVersion(9, 6, 0)
+        isMariaDB = ServerVersion(parsing: next.description?.serverVersion ?? "").isMariaDB
     }
 
     /// The position of printed events.
@@ -194,6 +197,8 @@ struct Printer: ~Copyable {
                 guard let header = try cursor.next() else { return }
                 try take(header, cursor.event, place, checksum)
             } catch {
+                // Under `source`, the session outlives the script, and its next statement could commit half of the transaction.
+                if options.format == .sql, error.code == .unsupported { abandonSQL() }
                 throw ToolError(
                     error.code == .unsupported ? .failure : .damaged, file: file.path, offset: place?.offset, error.reason)
             }
@@ -286,6 +291,7 @@ struct Printer: ~Copyable {
     private mutating func takeMariaDBGTID(_ event: RawSpan, _ place: Place?, _ checksum: ChecksumAlgorithm) throws(CodecError) {
         let group = try MariaDBGTIDEvent(decoding: event, checksum: checksum)
         transaction.begin()
+        clientText.isInAccountDatabase = false
         // The event stands for BEGIN, or there is no BEGIN. So the next QUERY event does not begin another transaction.
         transaction.isAnnounced = true
         if namesTransactions { group.gtid.appendText(to: &transaction.gtid) }
@@ -335,6 +341,7 @@ struct Printer: ~Copyable {
             transaction.isAnnounced = false
             transaction.threadID = thread
             transaction.charset = lastBegin.charset
+            clientText.isInAccountDatabase = false
             return
         }
         let query = try QueryEvent(decoding: event, checksum: checksum)
@@ -346,6 +353,7 @@ struct Printer: ~Copyable {
         if transaction.hasLostThread, transaction.isAnnounced { transaction.hasLostThread = query.query.spells("BEGIN") }
         transaction.isAnnounced = false
         transaction.threadID = UInt64(query.threadID)
+        clientText.enter(database: query.database)
         if options.format != .sql, options.format != .summary { transaction.charset = clientText.charset(of: query) }
         if options.format == .sql { return try printSQLStatement(query, header, place) }
         if options.format == .transactions {
@@ -353,7 +361,7 @@ struct Printer: ~Copyable {
         }
         if tellsStory, let place { return takeInStory(query, header, place) }
         guard let place, options.format == .json || options.format == .text else { return }
-        if let thread, query.query.spells("BEGIN") {
+        if let thread, query.query.spells("BEGIN"), !clientText.isInAccountDatabase {
             lastBegin.take(event, query, checksum, details: details, thread: thread, transaction.charset)
         }
         if renames, let kind = ChangeKind(StatementWords(query.query)), isWanted(query, kind) {
@@ -376,6 +384,7 @@ struct Printer: ~Copyable {
             let load = try ExecuteLoadQueryEvent(decoding: event, checksum: checksum)
             guard options.rows.wants(thread: UInt64(load.statement.threadID)) else { return }
             try refuseLoad(database: load.statement.database, "\(header.type)")
+            if place != nil { try checkOmitted(load.statement, .statement) }
         case .load, .newLoad, .createFile:
             try refuseLoad(database: LoadEvent(decoding: event, checksum: checksum).database, "\(header.type)")
         case .incident: throw CodecError(.unsupported, at: 0, "incident event: the server lost events here, and SQL cannot replace them")
@@ -391,14 +400,12 @@ struct Printer: ~Copyable {
     private mutating func takeLoss(
         _ header: EventHeader, _ event: RawSpan, _ place: Place, _ checksum: ChecksumAlgorithm
     ) throws(CodecError) {
+        if tellsStory { options.loss.record(header.type, in: path, at: place.offset) }
         switch options.format {
         case .text, .sql: break
         case .json: try printLossInJSON(header, event, place, checksum)
         case .summary: summary.add(lossOf: header.type)
-        case .csv:
-            let text = "\(header.type) at \(place.offset): changes were lost or cannot be shown"
-            options.notices.logLine(about: "\(header.type)", "\(path): \(text)")
-            printCSV(note: text, gtid: nil)
+        case .csv: printCSV(note: "\(header.type) at \(place.offset): changes were lost or cannot be shown", gtid: nil)
         case .history, .transactions:
             sink.append("# note: ")
             sink.append(text: "\(header.type) at \(place.offset):")
@@ -413,7 +420,7 @@ struct Printer: ~Copyable {
             guard options.schema != nil || file.created != nil || options.writerZone != nil,
                 Self.selectedName(of: map, at: offset, in: file, options) != nil
             else { return }
-            file.created?.complete(&map, at: file.place.order(at: offset))
+            if !options.isForScripts { file.created?.complete(&map, at: file.place.order(at: offset)) }
             options.schema?.complete(&map, at: file.place.order(at: offset))
             if options.format == .sql, options.schema?.markUses(in: &map) != true, options.writerZone != nil { map.markAllTimestamps() }
         }
@@ -466,7 +473,12 @@ struct Printer: ~Copyable {
         if selectsChanges, action.kind == .update, transaction.clientThread.map(options.rows.wants(thread:)) != false {
             try checkChanges(head.decoded(event, checksum: checksum), table)
         }
-        if !table.cascades.isEmpty { try noteCascades(event, head.decoded(event, checksum: checksum), head.plan, table) }
+        let cascade = table.cascades.isEmpty ? nil : try cascade(in: event, head.decoded(event, checksum: checksum), head.plan, table)
+        if let cascade { try handle(cascade, of: table) }
+        if isWanted, table.awaitsRedaction {
+            options.redaction?.recordRows()
+            table.awaitsRedaction = false
+        }
         if followsRows, table.isWanted, !isWanted {
             // A change that is left out may give the row a new key.
             var rows = try RowReader(event, event: head.decoded(event, checksum: checksum), plan: head.plan)
@@ -479,7 +491,7 @@ struct Printer: ~Copyable {
             switch options.format {
             case .text: if isWanted { try printText(&rows, table) }
             case .json: try printJSON(&rows, table, header, place, isWanted: isWanted)
-            case .sql: if isWanted { try printSQL(&rows, table) }
+            case .sql: if isWanted { try printSQL(&rows, table, cascades: cascade != nil) }
             case .summary: if isWanted { count(try matchCount(&rows, table), action, table, byteCount: event.byteCount) }
             case .transactions: if isWanted { try add(&rows, table) }
             case .csv: if isWanted { try printCSV(&rows, table, header, place) }

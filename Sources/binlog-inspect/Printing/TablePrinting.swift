@@ -27,8 +27,10 @@ final class TablePrinting {
     let name: TableName
     /// The columns of the primary key; empty if it has none, or if that is not known.
     let key: [Int]
-    /// For each column, whether `--redact` hides it; empty if it hides none.
+    /// For each column, whether it is masked; empty if none is.
     var hidden: [Bool] = []
+    /// Whether ``Redaction/recordRows()`` must be called before its rows are printed.
+    var awaitsRedaction: Bool = false
     /// Its last name in the log, under which the keys of its rows are remembered.
     var lastName: TableName
     /// The foreign keys by which its changes reach selected tables. Each is removed when it was reported.

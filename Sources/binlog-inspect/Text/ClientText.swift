@@ -1,6 +1,6 @@
 import Common
 
-/// Converts text that clients sent to UTF-8.
+/// Converts text that clients sent to UTF-8, and masks the secrets in it.
 struct ClientText: ~Copyable {
     /// For text whose event does not name a character set, such as the statement of rows.
     var charset = Charset.unknown
@@ -12,7 +12,12 @@ struct ClientText: ~Copyable {
     private static let keptBytes = 1 << 20
     /// Whether texts are printed whole, and not only their beginnings.
     var showsWhole = false
-    var redaction: Redaction?
+    /// Whether `--redact` masks the values in statements.
+    var masksValues: Bool = false
+    /// The name of ``AccountTables/database`` after `--rewrite-db`.
+    var accountDatabase: [UInt8] = Array(AccountTables.database.utf8)
+    /// Whether the default database of the current statement is that of ``AccountTables``.
+    var isInAccountDatabase: Bool = false
 
     /// The session state from which a character set was last read, and that character set. Successive statements often have the same state,
     /// and it is then not read again.
@@ -28,25 +33,35 @@ struct ClientText: ~Copyable {
         return stateCharset
     }
 
-    /// Appends a whole statement in UTF-8, without what is redacted.
+    /// Begins a statement with this default database.
+    mutating func enter(database: RawSpan) { isInAccountDatabase = database.isEqual(to: accountDatabase.span.bytes) }
+
+    /// Appends a whole statement in UTF-8, without its secrets.
     ///
     /// - Returns: false if it has bytes that are not characters, and these may be shown.
     @discardableResult
     mutating func append(converting text: RawSpan, from charset: Charset, to bytes: inout ByteSink) -> Bool {
-        guard let redaction else { return decoder.append(text, in: charset, to: &bytes) }
-        var converted = ByteSink(capacity: text.byteCount + 1)
-        decoder.append(text, in: charset, to: &converted)
-        bytes.append(contentsOf: redaction.hide(in: converted.bytes.array))
+        guard let masked = masked(text, in: charset) else { return decoder.append(text, in: charset, to: &bytes) }
+        bytes.append(contentsOf: masked)
         return true
     }
 
     /// As ``append(converting:from:to:)``, as a string of JSON.
     mutating func append(jsonString text: RawSpan, from charset: Charset, to bytes: inout ByteSink) -> Bool {
-        guard redaction != nil else { return decoder.append(jsonString: text, in: charset, to: &bytes) }
-        var converted = ByteSink(capacity: text.byteCount + 1)
-        append(converting: text, from: charset, to: &converted)
-        bytes.append(jsonString: converted.bytes)
+        guard let masked = masked(text, in: charset) else { return decoder.append(jsonString: text, in: charset, to: &bytes) }
+        bytes.append(jsonString: masked.span.bytes)
         return true
+    }
+
+    /// A statement in UTF-8 without its secrets; nil if it can be shown as it is.
+    private mutating func masked(_ text: RawSpan, in charset: Charset) -> [UInt8]? {
+        let mayHaveSecret = isInAccountDatabase || SecretSearch.mayHaveSecret(text)
+        guard masksValues || mayHaveSecret else { return nil }
+        var converted = ByteSink(capacity: text.byteCount + 1)
+        decoder.append(text, in: charset, to: &converted)
+        let statement = converted.bytes.array
+        let masked = mayHaveSecret ? PasswordMask.masked(statement, isInAccountDatabase: isInAccountDatabase) : nil
+        return masksValues ? StatementValues.removed(from: masked ?? statement) : masked
     }
 
     /// Appends a text, or its beginning, on one line.
@@ -59,10 +74,10 @@ struct ClientText: ~Copyable {
         let showsWhole = showsWhole || text.changesPrivileges
         let count = showsWhole ? text.byteCount : min(text.byteCount, Self.maxHeadBytes)
         head.removeAll(keeping: Self.keptBytes)
-        decoder.append(text.extracting(0..<count), in: charset, to: &head)
-        if let hidden = redaction?.hide(in: head.bytes.array) {
-            head.removeAll()
-            head.append(contentsOf: hidden)
+        if let masked = masked(text.extracting(0..<count), in: charset) {
+            head.append(contentsOf: masked)
+        } else {
+            decoder.append(text.extracting(0..<count), in: charset, to: &head)
         }
         if showsWhole { return bytes.append(whole: head.bytes) }
         bytes.append(excerpt: head.bytes, isTruncated: count < text.byteCount)

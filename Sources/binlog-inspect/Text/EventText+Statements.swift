@@ -51,7 +51,7 @@ extension EventText {
         bytes.append("  @`")
         bytes.append(excerpt: event.name)
         bytes.append("`=")
-        guard texts.redaction == nil else { return bytes.append(utf8: Redaction.mark) }
+        guard !texts.masksValues else { return bytes.append(utf8: Redaction.mark) }
         switch event.value {
         case .null: bytes.append("NULL")
         case .real(let number): bytes.append(text: number.description)
@@ -62,6 +62,7 @@ extension EventText {
             try number.appendText(to: &text)
             bytes.append(contentsOf: text)
         case .string(let text, let collation):
+            guard !text.withUnsafeBytes({ PasswordMask.isHash($0) }) else { return bytes.append(utf8: Redaction.mark) }
             bytes.append("'")
             texts.append(statement: text, in: Charset(collation: UInt64(collation)), to: &bytes)
             bytes.append("' collation=")

@@ -234,6 +234,7 @@ struct EventText {
         }
         if query.query.changesPrivileges, let invoker = query.invoker { bytes.append(utf8: " invoker=\(invoker.onOneLine)") }
         bytes.append(" ")
+        texts.enter(database: query.database)
         texts.append(statement: query.query, in: texts.charset(of: query), to: &bytes)
         return thread
     }

@@ -67,9 +67,11 @@ struct InspectServerTests {
             let expected = try await Self.inspect(named + files)
             let result = try await Self.inspect(named + [Self.url(server.port)])
             #expect(result.status == .code(0), "\(result.errors)")
-            // Comments name the input, which is not the same in both runs.
+            // Comments name the input, which is not the same in both runs. Each batch checks the triggers again.
             let lines = [expected, result].map {
-                $0.text.components(separatedBy: "\n").filter { !$0.hasPrefix("#") && !$0.hasPrefix("-- ") }
+                $0.text.components(separatedBy: "\n").filter { line in
+                    !["#", "-- ", "SET @@SESSION.sql_safe_updates=IF("].contains(where: line.hasPrefix)
+                }
             }
             #expect(lines[0].count > 1)
             let isEqual = lines[0] == lines[1]

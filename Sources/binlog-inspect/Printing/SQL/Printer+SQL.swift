@@ -108,7 +108,9 @@ extension Printer {
     // MARK: - Rows
 
     /// Prints one statement for each selected row.
-    mutating func printSQL(_ rows: inout RowReader, _ table: TablePrinting) throws(CodecError) {
+    ///
+    /// - Parameter cascades: whether a foreign key passes the changes on to a selected table.
+    mutating func printSQL(_ rows: inout RowReader, _ table: TablePrinting, cascades: Bool) throws(CodecError) {
         guard let sql = table.sql else { return }
         var isPrepared = false
         while try rows.next() {
@@ -117,17 +119,20 @@ extension Printer {
                 try sql.prepare(for: rows.event)
                 beginSQL()
                 enterRowState()
-                // Servers before MySQL 9.6 do not log the changes that foreign keys make. So foreign keys must be active in the script, or
-                // these changes are lost.
+                // Most servers do not log the changes that foreign keys make. So foreign keys must be active in the script, or these changes
+                // are lost. With a filter, the parent of a new row may be missing.
+                let hasCascades = !isMariaDB && rows.event.flags.contains(.showsCascades)
+                let needsKeys = selectsAll || rows.event.hasBefore && (selectsWholeDatabases || cascades && !options.rows.selectsRows)
                 setChecks(
                     SessionChecks(
-                        foreignKeys: !writesCascades && selectsAll && !rows.event.flags.contains(.noForeignKeyChecks),
+                        foreignKeys: !hasCascades && needsKeys && !rows.event.flags.contains(.noForeignKeyChecks),
                         uniqueKeys: !rows.event.flags.contains(.relaxedUniqueChecks), hasPlainBackslashes: sql.needsPlainBackslashes))
+                triggerChecks.append(for: table, rows.event.action.kind, to: &sink)
                 if sql.zoned == nil { returnToUTC() } else if options.writerZone == nil { sql.reportZone(options.notices) }
                 isPrepared = true
             }
             lines += 1
-            if table.hasJSON { sql.checkJSON(rows, options.notices) }
+            if table.hasJSON { try sql.checkJSON(rows) }
             if let zoned = sql.zoned, zone.appendSetting(for: rows, zoned, into: &sink) { sink.append(";\n") }
             switch rows.event.action {
             case .insert: try printInsert(rows, sql)

@@ -8,7 +8,8 @@ extension Printer {
         guard let kind = ChangeKind(words) else { return printControl(query, words, place) }
         guard place != nil else { return }
         defer { pending.removeAll() }
-        guard isWanted(query, kind), !isEnough else { return }
+        guard isWanted(query, kind) else { return try checkOmitted(query, kind) }
+        guard !isEnough, try changesSelectedDatabases(query) else { return }
         let state = try QueryStatusVariables(decoding: query.statusVariables)
         beginSQL()
         if let name = options.rewrite.oldName(in: query) {
@@ -27,6 +28,7 @@ extension Printer {
             return sink.append("# the start or rollback of a two-phase ALTER TABLE: only its commit has an effect\n")
         }
         lines += 1
+        if kind == .ddl { triggerChecks.removeAll() }
         if query.errorCode != 0 {
             sink.append("# failed with error ")
             sink.append(decimal: query.errorCode)

@@ -44,7 +44,7 @@ enum RedoScript {
     static let rollback = Array("ROLLBACK".utf8)
 
     static let prologue = """
-        # SQL by binlog-inspect \(kingbusVersion), for the mysql or mariadb client. Triggers on the tables fire again.
+        # SQL by binlog-inspect \(kingbusVersion), for the mysql or mariadb client.
         # Generated columns are omitted if --schema describes them; otherwise MySQL rejects their values (error 3105).
         # Without --schema or --writer-time-zone, indexes and columns that use a TIMESTAMP are computed in UTC.
         \(saved.saving)\(RowSession.checkConstraints(SavedVariables.save));

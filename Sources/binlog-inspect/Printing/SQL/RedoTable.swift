@@ -28,9 +28,7 @@ final class RedoTable {
     let zoned: ZonedTable?
     /// The JSON columns that statements write or compare.
     private let jsonColumns: [Int]
-    /// Whether what SQL cannot know or write was reported.
     private var hasReportedZone = false
-    private var hasReportedJSON = false
     /// Integer columns for which the binlog does not say whether they are unsigned.
     private let unsignedUnknown: [Int]
 
@@ -116,15 +114,20 @@ final class RedoTable {
                 + "using the server's default (override it with --writer-time-zone)")
     }
 
-    /// Reports a row with JSON that SQL may not create exactly.
-    func checkJSON(_ rows: borrowing RowReader, _ notices: WarnOnce) {
-        for column in jsonColumns where !hasReportedJSON {
-            guard let index = rows.afterIndex(of: column), (try? rows.after(index).isExactInSQL()) == false else { continue }
-            hasReportedJSON = true
-            notices.logLine(
-                about: "the JSON of \(map.printedName)",
-                "\(map.printedName): a JSON value contains a binary string or a TIMESTAMP, which the server may store as a different type; "
-                    + "mysqlbinlog replays it exactly")
+    /// - Throws: `unsupported` if the statement for a row writes or compares JSON that SQL cannot create exactly.
+    func checkJSON(_ rows: borrowing RowReader) throws(CodecError) {
+        for column in jsonColumns {
+            let before = rows.event.hasBefore ? beforeIndices[column] : -1
+            var isExact = before < 0 || !conditionIndices.contains(before) || (try? rows.before(before).isExactInSQL()) != false
+            let after = rows.event.hasAfter ? rows.afterIndex(of: column) : nil
+            if isExact, let after, before < 0 || !rows.after(after).isSame(as: rows.before(before)) {
+                isExact = (try? rows.after(after).isExactInSQL()) != false
+            }
+            guard !isExact else { continue }
+            throw CodecError(
+                .unsupported, at: 0,
+                "\(map.printedName): a JSON value contains a binary string or a TIMESTAMP, which SQL cannot write exactly; exclude its "
+                    + "transaction, or apply it with mysqlbinlog")
         }
     }
 

@@ -17,7 +17,7 @@ extension IntegrationTests {
                 "keys": audit.followsKeys, "names": audit.followsNames, "a server": audit.usesOldDefinition,
                 "objects": audit.selectsByObject, "gaps": audit.namesGaps, "CSV": audit.writesCSV, "hiding": audit.redacts,
                 "former names": audit.redactsFormerNames, "binary text": audit.showsBinaryText, "a password": audit.namesSpace,
-                "rollback SQL": audit.commentsSQL,
+                "rollback SQL": audit.commentsSQL, "account rows": audit.masksAccountRows, "replays": audit.replaysOrStops,
             ])
         }
 
@@ -211,7 +211,9 @@ private struct Audit: Sendable {
             not: ["987654321"])
         let accounts = try await inspect(["--redact", "passwords", "--full-statements"] + files).text
         expect(accounts, has: ["CREATE USER 'hidden'@'%' IDENTIFIED WITH '", "AS '…'", "cost=987654321, stock=6"], not: ["$A$"])
-        expect(try await inspect(["--redact", "prize"] + files).errors, has: ["--redact prize matches no column"])
+        expect(try await inspect(["--full-statements"] + files).text, has: ["AS '…'", "SET cost=987654321"], not: ["$A$"])
+        let misspelt = try await inspect(["--redact", "prize"] + files, expecting: 64)
+        expect(misspelt.text + misspelt.errors, has: ["--redact prize matches no column"], not: ["987654321"])
         try await inspect(["--redact", "price", "--format", "sql"] + files, expecting: 64)
     }
 
@@ -225,15 +227,47 @@ private struct Audit: Sendable {
             let result = try await inspect(["--redact", name, "--format", "csv"] + files)
             expect(result.text + result.errors, has: ["…"], not: ["987654321", "matches no column"])
         }
-        func merged(_ options: String) async throws -> String {
-            let command = "\(try Repository.program("binlog-inspect")) --format json \(options) \(files[0]) 2>&1"
-            return try await Command.run("/bin/sh", ["-c", command], environment: RepairedServer.environment).text
+    }
+
+    func masksAccountRows() async throws {
+        let files = try await write(
+            """
+            CREATE USER edited IDENTIFIED BY 'x'; USE mysql; UPDATE user SET authentication_string='SECRET' WHERE User='edited';
+            DROP USER edited
+            """)
+        // Without --schema, the columns have no names.
+        for format in ["text", "json", "csv"] {
+            let result = try await Command.succeed(Repository.program("binlog-inspect"), ["--format", format] + files)
+            expect(result.text, has: ["edited", "…"], not: ["SECRET", "$A$", "U0VDUkVU", "534543524554", "0x244124"])
         }
-        for options in ["--schema \(server.url)", "--table fb.t"] {
-            let text = try await merged("--redact prize \(options)")
-            let warning = try #require(text.firstRange(of: "--redact prize matches no column"), "\(text)")
-            #expect(!text[..<warning.lowerBound].contains("\"after\"") && text.ranges(of: "matches no column").count == 1, "\(text)")
+    }
+
+    func replaysOrStops() async throws {
+        let child = """
+            CREATE TABLE child (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE);
+            INSERT INTO child VALUES (7, 1), (8, 2)
+            """
+        let files = try await write("DELETE FROM t WHERE id=1", after: child)
+        expect(try await inspect(["--format", "sql", "--table", "fb.child"] + files, expecting: 1).errors, has: ["may have cascaded"])
+        let folder = try TemporaryFolder()
+        var scripts: [String] = []
+        for (number, filter) in [["--database", "fb"], ["--table", "fb.t", "--table", "fb.child"]].enumerated() {
+            scripts.append(folder.path("\(number).sql"))
+            try await inspect(["--format", "sql", "-r", scripts[number]] + filter + files)
         }
+        for script in scripts {
+            try await server.begin(with: "\(RepairedServer.items(2)); \(child)")
+            #expect(try await replay(script).status == .code(0))
+            #expect(try await mysql.query("SELECT id FROM fb.child") == [["8"]])
+        }
+        try await server.begin(with: "\(RepairedServer.items(2)); CREATE TRIGGER counted AFTER DELETE ON t FOR EACH ROW SET @n=1")
+        expect(try await replay(scripts[0]).errors, has: ["a trigger would fire again"])
+        #expect(try await mysql.query("SELECT COUNT(*) FROM fb.t") == [["2"]])
+    }
+
+    private func replay(_ script: String) async throws -> CommandResult {
+        let client = try await RealServers.program("mysql", of: mysql.release)
+        return try await Command.run(client, ["--ssl-mode=DISABLED"] + mysql.clientOptions, environment: ["MYSQL_PWD": nil], input: script)
     }
 
     func showsBinaryText() async throws {

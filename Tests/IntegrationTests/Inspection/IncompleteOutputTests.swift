@@ -1,0 +1,86 @@
+import Common
+import Foundation
+import TestSupport
+import Testing
+
+/// `binlog-inspect` fails if its SQL or its audit file lacks a change. These tests need no server.
+@Suite struct IncompleteOutputTests {
+    private static let table: [String] = ["--format", "sql", "--table", "d.t"]
+
+    /// A statement of the database `other` between two rows of `d.t`.
+    private func log(around statement: String, in database: String = "other") -> ScriptedLog {
+        var log = ScriptedLog()
+        log.insert(["a": "earlier"])
+        log.query(statement, in: database)
+        log.insert(["a": "later"])
+        return log
+    }
+
+    @Test(
+        "SQL ends before an omitted statement that changes a selected table",
+        arguments: [
+            "TRUNCATE d.t", "DROP TABLE x, d.t", "DROP DATABASE d", "RENAME TABLE x TO d.t", "RENAME TABLE d.t TO x",
+            "ALTER TABLE d.t ADD b INT", "ALTER TABLE d.t DROP PARTITION p", "ALTER TABLE x EXCHANGE PARTITION p WITH TABLE d.t",
+            "ALTER IGNORE TABLE d.t ADD UNIQUE (a)", "CREATE OR REPLACE TABLE d.t (a INT)", "CREATE TABLE d.t SELECT 1",
+            "DELETE FROM d.t", "UPDATE x, d.t SET a=1",
+        ])
+    func stops(statement: String) async throws {
+        let log = log(around: statement)
+        for options in [Self.table, ["--format", "sql", "--database", "d"]] {
+            let result = try await log.inspect(options)
+            #expect(result.status == .code(1) && result.errors.contains("the SQL ends before"), "\(result.errors)")
+            #expect(result.text.contains("'earlier');\nCOMMIT;") && !result.text.contains("'later'"), "\(result.text)")
+        }
+        #expect(try await log.inspect(Self.table + ["--type", "insert,update,delete"]).status == .code(0))
+    }
+
+    @Test(
+        "SQL continues after a statement that leaves the selected rows and columns as they are",
+        arguments: [
+            "TRUNCATE t", "CREATE TABLE d.t (a INT)", "ALTER TABLE d.t ADD INDEX (a)", "ALTER TABLE d.t ENGINE=InnoDB",
+            "CREATE INDEX i ON d.t (a)", "OPTIMIZE TABLE d.t", "ANALYZE TABLE d.t", "GRANT SELECT ON d.t TO u", "CREATE TABLE x LIKE d.t",
+            "REPLACE INTO percona.checksums SELECT 1 FROM d.t", "DROP TEMPORARY TABLE d.t", "CREATE DATABASE d",
+        ])
+    func continues(statement: String) async throws {
+        let result = try await log(around: statement).inspect(Self.table)
+        #expect(result.status == .code(0) && result.text.contains("'later'"), "\(result.errors)")
+    }
+
+    @Test("a stop inside a transaction rolls it back")
+    func rollsBack() async throws {
+        var log = ScriptedLog()
+        log.insert(["a": "earlier"], commits: false)
+        log.query("DELETE FROM t")
+        log.commit()
+        let result = try await log.inspect(Self.table)
+        #expect(result.status == .code(1) && result.text.hasSuffix("ROLLBACK;\n") && !result.text.contains("COMMIT"), "\(result.text)")
+    }
+
+    @Test("SQL for a database changes no other database")
+    func otherDatabase() async throws {
+        let options = ["--format", "sql", "--database", "d"]
+        let skipped = try await log(around: "DROP TABLE other.x", in: "d").inspect(options)
+        #expect(skipped.status == .code(0) && !skipped.text.contains("DROP"))
+        let mixed = try await log(around: "DROP TABLE other.x, t", in: "d").inspect(options)
+        #expect(mixed.status == .code(1) && !mixed.text.contains("DROP"))
+    }
+
+    @Test("SQL ends before JSON that it cannot write exactly")
+    func json() async throws {
+        let path = Corpus.path("rows-mysql-9.7.4-full.000001")
+        let result = try await Command.run(Repository.program("binlog-inspect"), ["--format", "sql", path])
+        #expect(result.status == .code(1) && result.errors.contains("r.special: a JSON value"), "\(result.errors)")
+        #expect(result.text.hasSuffix("ROLLBACK;\n"))
+    }
+
+    @Test("a history and CSV are printed to their end, and then fail, if the server has lost events")
+    func incident() async throws {
+        var log = ScriptedLog()
+        log.add(.incident, [1, 0, 0])
+        log.insert(["a": "later"])
+        for (options, code) in [(["--format", "csv"], 1), (["--history", "d.t"], 1), ([], 0)] as [([String], Int32)] {
+            let result = try await log.inspect(options)
+            #expect(result.status == .code(code) && result.text.contains("later"), "\(options): \(result.errors)")
+        }
+    }
+}
