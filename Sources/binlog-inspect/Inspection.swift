@@ -71,9 +71,6 @@ struct Inspection: ~Copyable {
     mutating func run() throws(ToolError) {
         var failure: ToolError?
         definitions = DefinitionFeed(inputs, options)
-        if let redaction = options.print.redaction, let schema = options.print.schema {
-            for line in redaction.takeWarnings(about: "the schema", having: schema.columnNames) { options.logLine(line) }
-        }
         // With --follow, the reading may never end.
         for gap in limits.gaps { options.logLine(gap) }
         var reportedCount = limits.gaps.count
@@ -139,7 +136,6 @@ struct Inspection: ~Copyable {
         for note in rows.sightings.notes(on: rows, tableOption: options.print.followsRows ? "--history" : "--table") {
             options.logLine(note)
         }
-        for note in options.print.redaction?.notes ?? [] { options.logLine(note) }
         if rows.sightings.hasIncompleteRows {
             options.logLine(
                 "--where could not be evaluated for some rows: their row images are missing a column of the condition (binlog_row_image "
@@ -320,9 +316,8 @@ struct Inspection: ~Copyable {
     /// Prints everything that was read, before more is waited for.
     private mutating func flush() {
         guard writer.flush() else { return }
-        if let redaction = options.print.redaction, options.follows, redaction.hasSeenTable {
-            for line in redaction.takeWarnings(about: "the tables read so far") { options.logLine(line) }
-        }
+        // With --follow, the name may never match, and the user would wait for rows without knowing why.
+        if options.follows, let refusal = output.refusal { options.print.notices.logLine(about: "--redact", "so far, \(refusal)") }
         guard !hasReportedColumns else { return }
         let rows = options.print.rows
         // With --follow, the reading may never end, so this is reported now.

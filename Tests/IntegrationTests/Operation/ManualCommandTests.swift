@@ -66,7 +66,7 @@ extension IntegrationTests {
                     "binlog-inspect --history shop.orders --changed status --format csv --redact user --schema mysql://reader@db1 kingbus-data",
                 prints: [#","id=42","status","new","paid","#]),
             Example(
-                command: "binlog-inspect --type ddl --database shop --redact passwords --format transactions --since -90d kingbus-data",
+                command: "binlog-inspect --type ddl --database shop --format transactions --since -90d kingbus-data",
                 given: { try await $0.grant() }, prints: ["[by root@", "TO 'reader'"]),
 
             Example(command: "flashback --check --gtid UUID:23 binlog.000012", prints: ["reversible: 1 transactions, 1 row events"]),

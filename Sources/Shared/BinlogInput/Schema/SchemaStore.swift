@@ -216,8 +216,10 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         tables.keys.contains { isMeant($0.database, $0.table) } || history?.hasTable(where: isMeant) == true
     }
 
-    /// The names of all columns of today's tables, in lower case.
-    package var columnNames: Set<String> { Set(tables.values.flatMap { $0.columns.map { $0.name.lowercased() } }) }
+    /// The names of all columns of some of today's tables, in lower case.
+    package func columnNames(ofTables isMeant: (_ database: String, _ table: String) -> Bool) -> Set<String> {
+        Set(tables.values.filter { isMeant($0.database, $0.name) }.flatMap { $0.columns.map { $0.name.lowercased() } })
+    }
 
     /// Whether all tables with foreign keys are known.
     package var knowsForeignKeys: Bool { database.knowsForeignKeys }
