@@ -7,6 +7,8 @@ final class FileFormat: Sendable {
     let serverID: UInt32
     let layout: EventLayout
     let isMariaDB: Bool
+    /// Whether the server sets the flag of ``Referenced``.
+    let flagsReferences: Bool
     /// The starts up to this FORMAT_DESCRIPTION.
     let starts: ServerStarts
 
@@ -15,7 +17,9 @@ final class FileFormat: Sendable {
         self.serverID = serverID
         self.starts = starts
         layout = EventLayout(description)
-        isMariaDB = ServerVersion(parsing: description.serverVersion).isMariaDB
+        let version = ServerVersion(parsing: description.serverVersion)
+        isMariaDB = version.isMariaDB
+        flagsReferences = !isMariaDB && (version.major, version.minor) >= (5, 7)
     }
 
     /// The checksum at the end of events.

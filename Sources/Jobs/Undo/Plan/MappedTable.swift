@@ -17,6 +17,8 @@ final class MappedTable {
     let knowsNames: Bool
     /// See ``TableMapEvent/hasGeneratedKey``. It is needed for every event, and reading it from ``map`` would copy that.
     let hasGeneratedKey: Bool
+    /// Likewise, ``TableMapEvent/hasReferencedFlag``.
+    let hasReferencedFlag: Bool
     /// Whether it is the table in which `--whole-rows` keeps its runs.
     let isOfRuns: Bool
     /// The rows that the filters select.
@@ -34,6 +36,10 @@ final class MappedTable {
     @exclusivity(unchecked) var lastType = EventType.unknown
     @exclusivity(unchecked) var lastHead: [UInt8] = []
     @exclusivity(unchecked) var lastObstacles: [Obstacle] = []
+    /// See ``RowsEvent/mayCascade(isMariaDB:)``.
+    @exclusivity(unchecked) var lastMayCascade = false
+    /// A bit for each kind of change and each value of ``Referenced`` that ``Plan/references`` has got.
+    @exclusivity(unchecked) var recordedReferences: UInt8 = 0
     /// Warnings to report when an event with this head is undone.
     @exclusivity(unchecked) var newWarnings: [String] = []
 
@@ -49,6 +55,7 @@ final class MappedTable {
         self.cascadeTargets = cascadeTargets
         knowsNames = UndoTable.knowsNames(of: map)
         hasGeneratedKey = map.hasGeneratedKey
+        hasReferencedFlag = map.hasReferencedFlag
         self.isOfRuns = isOfRuns
         self.rows = rows
         isWanted = if case .nothing = rows { false } else { true }

@@ -27,6 +27,8 @@ struct Plan {
     /// Whether later row changes are kept while earlier ones are undone. Foreign keys must then be checked, to protect rows to which kept
     /// rows refer.
     var keepsLaterRows = false
+    /// What the binlog shows about foreign keys to the undone tables.
+    var references = References()
     /// The number of transactions that the command selects, and that earlier runs of it have already undone.
     var undoneCount: UInt64 = 0
     /// The first change that the command selects but does not undo now, because the change came after the unfinished run that the command

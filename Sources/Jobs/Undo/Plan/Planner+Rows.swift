@@ -68,6 +68,7 @@ extension Planner {
                 decodingHead: head, checksum: checksum, postHeaderLength: layout.tableIDByteCount(type) == 4 ? 6 : nil)
             table.lastType = header.type
             table.lastHead = head.extracting(EventHeader.byteCount..<event.rows.lowerBound).array
+            table.lastMayCascade = event.mayCascade(isMariaDB: isMariaDB)
             check(event, table)
         }
         guard isSelected, let action = RowsEvent.action(of: type) else {
@@ -75,6 +76,7 @@ extension Planner {
         }
         if selectsThreads { checkThread(of: header, at: offset, input) }
         undo(action, table, at: input.place.order(at: offset))
+        recordReference(table, header, action, at: input.place.order(at: offset))
         if !table.newWarnings.isEmpty {
             for warning in table.newWarnings { verdict.warn(warning) }
             table.newWarnings.removeAll()

@@ -177,6 +177,7 @@ struct Planner: ~Copyable {
         plan.keptUnits = list.keptUnits
         runs?.leaveOut(of: &plan, after: verdict.transactionCount)
         plan.notes = notes
+        plan.references.end(schema?.history ?? definitions.history)
         for warning in keptStatements.warnings { verdict.warn(warning) }
         if options.mustBeTail { checkTail(order) }
         warnOfLabels()
