@@ -153,9 +153,7 @@ import Testing
         // The session did not check foreign keys.
         let unchecked = Self.parents(version, flags: RowsEvent.Flags.noForeignKeyChecks.rawValue, images: [[1, 2]], type: .deleteRows)
         #expect(try Self.verdict(unchecked, Self.cascading).outcome == .reversible)
-        // It is not known.
-        let warnings = try Self.verdict(delete, nil, output: .binlog).warnings
-        #expect(warnings.count == 1 && warnings[0].hasPrefix("foreign key cascades"))
+        #expect(try Self.verdict(delete, nil, output: .binlog).warnings.isEmpty)
         #expect(try Self.verdict(delete, "CREATE TABLE shop.a (id tinyint, v tinyint)", output: .binlog).warnings.isEmpty)
     }
 
@@ -170,12 +168,13 @@ import Testing
 
     @Test("there is a warning if a kept change may have changed undone rows through foreign keys, also through other tables")
     func keptCascades() throws {
-        func warnings(_ schema: String?, flags: UInt16 = 0, _ type: EventType = .deleteRows) throws -> [String] {
+        func warnings(_ schema: String?, flags: UInt16 = 0, _ type: EventType = .deleteRows, origin: UInt32 = 1) throws -> [String] {
             var script = BinlogScript(serverVersion: "8.4.9")
             script.begin()
             script.table(2, "c")
             script.rows(.writeRows, 2, [[1]])
             script.commit()
+            script.serverID = origin
             script.begin()
             script.table(1, "a", columns: 2)
             script.rows(type, 1, columnCount: 2, flags: flags, [[1, 2]])
@@ -193,7 +192,8 @@ import Testing
         #expect(try warnings(chain.replacing("ON DELETE CASCADE", with: "")) == [])
         #expect(try warnings(chain, .writeRows) == [])
         #expect(try warnings(chain, flags: RowsEvent.Flags.showsCascades.rawValue) == [])
-        #expect(try warnings(nil).contains { $0.contains("it is unknown whether they cascaded to the same rows through foreign keys") })
+        #expect(try warnings(nil) == [])
+        #expect(try warnings(nil, origin: 2).contains { $0.contains("it is unknown whether they cascaded to the same rows") })
     }
 
     @Test("output is refused if rows that are deleted again may delete kept ones")
@@ -202,7 +202,7 @@ import Testing
         func warnings(_ schema: String?) throws -> [String] {
             try Self.verdict(script, schema, output: .binlog) { $0.rows.tables = [TablePattern("shop.a")] }.warnings
         }
-        #expect(try warnings(Self.cascading).map { $0.hasSuffix("this is not checked") } == [true])
+        #expect(try warnings(Self.cascading) == [])
         #expect(try warnings(nil) == [])
         script.begin()
         script.table(2, "c")
@@ -223,36 +223,7 @@ import Testing
             }
             #expect(accepted.outcome == .reversible && accepted.warnings == [risk])
         }
-        #expect(try warnings(nil).map { $0.hasPrefix("undoing INSERTs may also delete unselected child rows") } == [true])
-    }
-
-    @Test("a foreign key that was dropped since makes the cascades of earlier changes unknown")
-    func droppedKeys() throws {
-        func verdict(_ statement: String, images: [[UInt8]] = [[1, 2]], flags: UInt16 = 0, ignores: Bool = false) throws -> Verdict {
-            let type: EventType = images.count == 1 ? .deleteRows : .updateRows
-            var script = Self.parents("8.4.9", flags: flags, images: images, type: type)
-            script.gtid()
-            script.query(statement)
-            script.begin()
-            script.table(1, "a", columns: 2)
-            script.rows(type, 1, columnCount: 2, flags: flags, images)
-            script.commit()
-            return try Self.verdict(script, "CREATE TABLE shop.a (id tinyint, v tinyint, PRIMARY KEY (id))") {
-                ($0.rows.changes, $0.ignoresCascades) = ([.delete, .update], ignores)
-            }
-        }
-        let drop = "ALTER TABLE c DROP FOREIGN KEY fk"
-        for statement in [drop, "alter table other.c add x int, drop /* ! */ constraint fk"] {
-            #expect(try verdict(statement).blockers.map(\.gtid) == ["00000000-0000-0001-0000-000000000002:1"], "\(statement)")
-        }
-        #expect(try verdict(drop, images: [[1, 2], [3, 2]]).blockers.count == 1)
-        for passed in [try verdict(drop, ignores: true), try verdict(drop, images: [[1, 2], [1, 3]])] {
-            #expect(passed.outcome == .reversible && passed.warnings.contains { $0.contains(drop) })
-        }
-        #expect(try verdict(drop, flags: RowsEvent.Flags.showsCascades.rawValue).outcome == .reversible)
-        for other in ["ALTER TABLE c DROP `foreign`, COMMENT 'DROP FOREIGN KEY'", "CREATE PROCEDURE p() \(drop)"] {
-            #expect(try verdict(other).outcome == .reversible, "\(other)")
-        }
+        #expect(try warnings(nil) == [])
     }
 
     @Test("a refusal names few places for one reason, and --check names all")
@@ -265,7 +236,7 @@ import Testing
 
     @Test("a file may lack the children: there is a warning that changes by foreign keys are not known")
     func partialFile() throws {
-        let delete = Self.parents("8.4.9", images: [[1, 2]], type: .deleteRows)
+        let delete = Self.parents("5.6.51", images: [[1, 2]], type: .deleteRows)
         let parent = "CREATE TABLE shop.a (id tinyint, v tinyint, PRIMARY KEY (id))"
         let verdict = try Self.verdict(delete, nil, output: .binlog) { $0.schema = try Self.store(parent, isLive: false) }
         #expect(verdict.outcome == .reversible)
@@ -324,7 +295,7 @@ import Testing
         let native = Self.parents("9.7.4", images: [[1, 2]], type: .deleteRows)
         #expect(try Self.verdict(native, Self.cascading).outcome == .irreversible)
         let insert = Self.parents("9.7.4", images: [[1, 2]], type: .writeRows)
-        #expect(try Self.verdict(insert, Self.cascading).warnings.map { $0.prefix(32) } == ["undoing INSERTs into `shop`.`a` "])
+        #expect(try Self.verdict(insert, Self.cascading).outcome == .reversible)
     }
 
     @Test("a system-versioned table is refused for sql, because of the schema or of its rows")

@@ -60,11 +60,11 @@ extension IntegrationTests.Flashback {
             #expect(
                 lines.allSatisfy { $0.contains("a TABLE_MAP but no row events for `fb`.`child`: a foreign key may have cascaded to that") })
         }
-        // The parents can be selected without their children.
+        // Binlog output would bring the parents back without their children.
         #expect(
             try await Command.run(
                 Repository.program("flashback"), ["--check", "--output", "binlog", "--table", "fb.parent", server.binlog(3)]
-            ).status == .code(0))
+            ).status == .code(4))
 
         let folder = try TemporaryFolder("undo")
         try await server.query("SET foreign_key_checks=0; INSERT INTO fb.parent VALUES (1, 1); INSERT INTO fb.child VALUES (10, 1)")

@@ -117,7 +117,7 @@ extension IntegrationTests {
             #expect(unknown.status == .code(4) && unknown.text.contains("a TABLE_MAP but no row events for `fb`.`c`"), "\(unknown.text)")
         }
 
-        @Test("MariaDB's foreign key changes in a table that the statement changes are refused with a schema, else there is a warning")
+        @Test("MariaDB's foreign key changes in a table that the statement changes are refused with a schema, and need one for binlog output")
         func cascadesInChangedTables() async throws {
             let server = try await MariaDBServer.start("flashback", options: ["--binlog-format=ROW", "--binlog-row-metadata=FULL"])
             try await server.query(
@@ -138,8 +138,7 @@ extension IntegrationTests {
                 let reason = "`fb`.`\(child)` (`\(child)_ibfk_1`) references with ON DELETE CASCADE"
                 #expect(known.status == .code(3) && known.text.contains(reason), "\(known.text)")
                 let unknown = try await Self.flashback(check)
-                let warning = "warning: foreign key cascades"
-                #expect(unknown.status == .code(0) && unknown.text.contains(warning), "\(unknown.text)")
+                #expect(unknown.status == .code(4) && unknown.text.contains("may have cascaded to `fb`.`\(child)`"), "\(unknown.text)")
             }
         }
 

@@ -1,42 +1,36 @@
 import BinlogInput
 import Common
 
-/// Changes that foreign keys make in other rows when a row of the parent changes.
+/// Changes that the foreign keys of today's schema make in other rows when a row of the parent changes. ``CascadeDoubts`` judges the keys
+/// that the schema does not have.
 struct Cascades {
     private let map: TableMapEvent
     private let name: String
     private let keys: [(child: String, key: ForeignKey)]
     private let serverVersion: String
-    private let schema: SchemaStore?
     private let isMariaDB: Bool
     private let isIgnored: Bool
-    /// Why the keys of that time are not known; nil if no key was dropped since.
-    private let unknownKeys: String?
+    /// Those of ``keys`` that may have existed at the time of the changes.
+    private let formerKeys: [(child: String, key: ForeignKey)]
     /// Columns whose change would change other rows without row events, and the obstacle.
     private let updates: [(column: Int, obstacle: Obstacle)]
 
     /// - Parameters:
     ///   - map: The parent.
     ///   - keys: The foreign keys that refer to it today.
-    ///   - droppedKey: A later statement that may have dropped another one.
+    ///   - log: Keys that it has added are left to ``CascadeDoubts``, unless the event shows that a key existed; nil to judge all keys.
     ///   - isIgnored: See ``UndoEngine/ignoresCascades``.
-    init(
-        _ map: TableMapEvent, _ keys: [(child: String, key: ForeignKey)], in serverVersion: String, _ schema: SchemaStore?,
-        droppedKey: DefinitionLog.DroppedKey? = nil, isIgnored: Bool
-    ) {
+    init(_ map: TableMapEvent, _ keys: [(child: String, key: ForeignKey)], in serverVersion: String, _ log: ForeignKeyLog?, isIgnored: Bool)
+    {
         self.isIgnored = isIgnored
+        formerKeys = keys.filter { map.hasReferencedFlag || log?.hasAdded($0.key, of: $0.child, to: TableName(map)) != true }
         let name = "`\(map.database)`.`\(map.table)`"
         self.map = map
         self.name = name
         self.keys = keys
         self.serverVersion = serverVersion
-        self.schema = schema
         isMariaDB = ServerVersion(parsing: serverVersion).isMariaDB
-        unknownKeys = droppedKey.map {
-            "a foreign key that was dropped later may have cascaded to other rows, which are not in the binlog of \(serverVersion): "
-                + $0.statement
-        }
-        var updates: [(column: Int, obstacle: Obstacle)] = keys.filter(\.key.onUpdate.changesRows).flatMap { child, key in
+        updates = formerKeys.filter(\.key.onUpdate.changesRows).flatMap { child, key in
             map.columns.indices.filter { index in map.columns[index].name.map(key.parentColumns.contains) == true }.map {
                 (
                     $0,
@@ -47,16 +41,11 @@ struct Cascades {
                 )
             }
         }
-        if let unknownKeys, !isIgnored {
-            let obstacle = Obstacle(reason: "an UPDATE of the primary key of \(name): \(unknownKeys)", isOfCascade: true)
-            updates += map.primaryKey.map { ($0.column, obstacle) }
-        }
-        self.updates = updates
     }
 
     /// Whether the changes in other tables are missing in the binlog.
     private func areHidden(by event: RowsEvent) -> Bool {
-        !event.flags.contains(.noForeignKeyChecks) && (isMariaDB || !event.flags.contains(.showsCascades))
+        event.mayCascade(isMariaDB: isMariaDB)
     }
 
     /// The columns that an update must not have changed, each with the obstacle.
@@ -64,7 +53,7 @@ struct Cascades {
         event.hasBefore && event.hasAfter && areHidden(by: event) ? updates : []
     }
 
-    private static func shown(_ child: String, _ key: ForeignKey) -> String { key.name.isEmpty ? child : "\(child) (`\(key.name)`)" }
+    static func shown(_ child: String, _ key: ForeignKey) -> String { key.name.isEmpty ? child : "\(child) (`\(key.name)`)" }
 
     /// Obstacles and warnings for an event that is to be undone. Only the rows show whether an update changes a key: see
     /// ``hiddenUpdates(of:)``.
@@ -72,7 +61,7 @@ struct Cascades {
         let areHidden = areHidden(by: event)
         var obstacles: [Obstacle] = []
         var warnings: [String] = []
-        for (child, key) in keys where key.onDelete.changesRows && event.action == .delete && areHidden {
+        for (child, key) in formerKeys where key.onDelete.changesRows && event.action == .delete && areHidden {
             let reason =
                 "a DELETE from \(name), which \(Self.shown(child, key)) references with ON DELETE \(key.onDelete.rawValue): "
                 + "the cascaded changes are not in the binlog of \(serverVersion)"
@@ -82,18 +71,9 @@ struct Cascades {
                 obstacles.append(Obstacle(reason: reason, isOfCascade: true))
             }
         }
-        if let unknownKeys, areHidden, event.action != .insert {
-            let reason = "\(event.hasAfter ? "an UPDATE of" : "a DELETE from") \(name): \(unknownKeys)"
-            // Few foreign keys refer to other columns than the primary key.
-            if isIgnored || event.hasAfter {
-                warnings.append(reason)
-            } else {
-                obstacles.append(Obstacle(reason: reason, isOfCascade: true))
-            }
-        }
         // Without the names of columns, it is not known which of them are keys.
         if event.hasBefore, event.hasAfter, areHidden, !UndoTable.knowsNames(of: map) {
-            for (child, key) in keys where key.onUpdate.changesRows {
+            for (child, key) in formerKeys where key.onUpdate.changesRows {
                 obstacles.append(
                     Obstacle(
                         reason:
@@ -103,11 +83,6 @@ struct Cascades {
                         table: TableName(map)))
             }
         }
-        if event.action != .insert, areHidden, schema?.knowsForeignKeys != true {
-            warnings.append(
-                "foreign key cascades (ON DELETE or ON UPDATE CASCADE, SET NULL), in this table or another, are not in the binlog of "
-                    + "\(serverVersion) and are not undone; it is unknown whether such foreign keys exist (\(Self.advice(schema)))")
-        }
         return (obstacles, warnings)
     }
 
@@ -115,34 +90,12 @@ struct Cascades {
     /// inserted rows, unless they were inserted without checks.
     func risksToKeptRows(of event: RowsEvent) -> [String] {
         guard event.action == .insert, !event.flags.contains(.noForeignKeyChecks) else { return [] }
-        return keys.filter(\.key.onDelete.changesRows).map { child, key in
-            "undoing INSERTs into \(name) cascades to child rows, including rows that are not selected "
-                + "(\(Self.shown(child, key)), ON DELETE \(key.onDelete.rawValue))"
-        }
+        return keys.filter(\.key.onDelete.changesRows).map { Self.riskToKeptRows(name, $0.child, $0.key) }
     }
 
-    /// Warnings about parent tables from which rows are deleted to undo their INSERT.
-    ///
-    /// - Parameters:
-    ///   - parents: The tables, each with the foreign keys that refer to it.
-    ///   - keepsLaterRows: See ``Plan/keepsLaterRows``.
-    static func warnings(
-        of parents: [String: [(child: String, key: ForeignKey)]], keepsLaterRows: Bool, _ schema: SchemaStore?
-    ) -> [String] {
-        var warnings: [String] = []
-        for (parent, keys) in parents.sorted(by: { $0.key < $1.key }) {
-            if !keepsLaterRows, let (child, key) = keys.first {
-                warnings.append(
-                    "undoing INSERTs into \(parent) may orphan child rows (\(shown(child, key))); this is not checked"
-                )
-            }
-        }
-        if keepsLaterRows, !parents.isEmpty, schema?.knowsForeignKeys != true {
-            warnings.append(
-                "undoing INSERTs may also delete unselected child rows through ON DELETE CASCADE: it is unknown whether "
-                    + "such foreign keys exist (\(advice(schema)))")
-        }
-        return warnings
+    static func riskToKeptRows(_ parent: String, _ child: String, _ key: ForeignKey) -> String {
+        "undoing INSERTs into \(parent) cascades to child rows, including rows that are not selected (\(shown(child, key)), "
+            + "ON DELETE \(key.onDelete.rawValue))"
     }
 
     /// How the user can make the foreign keys known.

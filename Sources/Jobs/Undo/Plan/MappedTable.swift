@@ -28,8 +28,6 @@ final class MappedTable {
     @exclusivity(unchecked) var comparedCount = 0
     /// Whether something is undone in it.
     @exclusivity(unchecked) var isUndone = false
-    /// Whether rows are deleted from it, to undo their INSERT.
-    @exclusivity(unchecked) var isEmptied = false
     /// Whether rows are put back into it.
     @exclusivity(unchecked) var isRefilled = false
     /// The type and the head of the last row event, up to its rows.

@@ -61,7 +61,7 @@ extension Planner {
         }
         let isSelected = table.isWanted && RowsEvent.action(of: type).map { options.rows.wants(ChangeKind($0)) } ?? false
         guard table.isWanted, !transaction.isKept else {
-            return noteKept(table, type, head, layout, at: offset, input, isSelected: isSelected)
+            return noteKept(table, header, head, layout, at: offset, input, isSelected: isSelected)
         }
         if !table.hasLastHead(header.type, head) {
             let event = try RowsEvent(
@@ -72,16 +72,19 @@ extension Planner {
             check(event, table)
         }
         guard isSelected, let action = RowsEvent.action(of: type) else {
-            return noteKept(table, type, head, layout, at: offset, input, isSelected: false)
+            return noteKept(table, header, head, layout, at: offset, input, isSelected: false)
         }
         if selectsThreads { checkThread(of: header, at: offset, input) }
         undo(action, table, at: input.place.order(at: offset))
         recordReference(table, header, action, at: input.place.order(at: offset))
+        if action == .delete, isMariaDB, table.lastMayCascade { tables.undoesDelete = true }
         if !table.newWarnings.isEmpty {
             for warning in table.newWarnings { verdict.warn(warning) }
             table.newWarnings.removeAll()
         }
         if needsNames { checkSQL(table, at: offset, input) }
+        if options.givesNewKeys { checkOldKeys(table, header, at: offset, input) }
+        if !needsNames, schema != nil, !options.mode.hasTarget { checkColumns(table, at: offset, input) }
         if table.hasGeneratedKey, !needsNames, !options.mode.comparesRows, !isMariaDB { checkGeneratedKey(table, at: offset, input) }
         guard !table.lastObstacles.isEmpty else { return }
         for obstacle in table.lastObstacles { block(at: offset, input, obstacle) }
@@ -94,10 +97,6 @@ extension Planner {
         if action != .insert, !table.isRefilled {
             table.isRefilled = true
             undone.refilled.insert(table.name)
-        }
-        if action == .insert, !table.isEmptied {
-            table.isEmptied = true
-            undone.emptied[table.name] = table.foreignKeys
         }
         // With --where, only the rows show whether something is undone. ``Findings`` counts them.
         if options.rows.conditions.isEmpty {
@@ -135,7 +134,17 @@ extension Planner {
     /// may write to, but does not log the changes by foreign keys.
     mutating func endStatement(at offset: UInt64, _ input: PlannedInput) {
         if tables.mayCascade, tables.hasUnchanged { checkUnchanged(at: offset, input) }
+        if tables.undoesDelete, options.isBlind, !options.ignoresCascades { checkOtherTargets(at: offset, input) }
         tables.endStatement()
+    }
+
+    /// Checks the tables that ``checkUnchanged(at:_:)`` leaves to the server: those that are not selected, and those with rows of their own.
+    private mutating func checkOtherTargets(at offset: UInt64, _ input: PlannedInput) {
+        for id in tables.unchanged.filter({ tables.find($0)?.isWanted == false }) + tables.repeated.all {
+            guard let table = tables.find(id), !table.isDescribed || schema?.knowsOwnForeignKeys != true else { continue }
+            let reason = "a DELETE may have cascaded to \(table.name), which MariaDB does not log (\(Cascades.advice(schema)))"
+            block(at: offset, input, Obstacle(reason: reason, needsSchema: true, table: TableName(table.map), isOfCascade: true))
+        }
     }
 
     private mutating func checkUnchanged(at offset: UInt64, _ input: PlannedInput) {
@@ -158,10 +167,11 @@ extension Planner {
     ///
     /// - Parameter isSelected: Whether the filters select the change, and it is kept for another reason.
     private mutating func noteKept(
-        _ table: MappedTable, _ type: EventType, _ head: RawSpan, _ layout: EventLayout, at offset: UInt64, _ input: PlannedInput,
+        _ table: MappedTable, _ header: EventHeader, _ head: RawSpan, _ layout: EventLayout, at offset: UInt64, _ input: PlannedInput,
         isSelected: Bool
     ) {
         if transaction.isOfRun { return }
+        let type = header.rowsType ?? header.type
         // An unwanted table has a warning only if it is a shadow table.
         if !table.isWanted, !transaction.isKept, let warning = table.newWarnings.popLast() { verdict.warn(warning) }
         if isSelected { noteKeptChange(at: offset, input) }
@@ -189,7 +199,7 @@ extension Planner {
                     + "\(place(offset, input))): if they cascaded to the same rows, the undo fails or does not restore "
                     + "the old values")
         }
-        guard schema?.knowsForeignKeys != true, !undone.hasReportedForeignKeys else { return }
+        guard schema?.knowsForeignKeys != true, !undone.hasReportedForeignKeys, referenced(table, header) != .no else { return }
         undone.hasReportedForeignKeys = true
         verdict.warn(
             "later changes are not undone (first: \(table.name), \(place(offset, input))): it is unknown "
@@ -216,7 +226,7 @@ extension Planner {
         // With --where, the head matters only for matching rows.
         guard options.rows.conditions.isEmpty else { return }
         let found = Cascades(
-            table.map, table.foreignKeys, in: format.description.serverVersion, schema, isIgnored: options.ignoresCascades
+            table.map, table.foreignKeys, in: format.description.serverVersion, options.addedKeys, isIgnored: options.ignoresCascades
         ).find(event)
         let obstacle = Obstacle.find(event, table.map, isMariaDB: isMariaDB, isDescribed: table.isDescribed)
         table.lastObstacles += found.obstacles + [obstacle].compactMap(\.self)

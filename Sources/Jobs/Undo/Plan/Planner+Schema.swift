@@ -66,6 +66,14 @@ extension Planner {
         }
     }
 
+    /// Refuses binlog output for a table that unread statements may have altered. A server applies row events by the positions of columns.
+    mutating func checkColumns(_ table: MappedTable, at offset: UInt64, _ input: PlannedInput) {
+        guard case .different = table.match, schema?.lacksLaterStatements == true, undone.blocked.insert(table.name).inserted,
+            let obstacle = obstacleToSQL(table, at: input.place.order(at: offset))
+        else { return }
+        block(at: offset, input, obstacle)
+    }
+
     /// Binlog output has no GTID events, which name the release that wrote it. MySQL then recognises a generated primary key only if the event
     /// has as many columns as the table. But events do not have the hidden columns of functional indexes.
     mutating func checkGeneratedKey(_ table: MappedTable, at offset: UInt64, _ input: PlannedInput) {

@@ -182,10 +182,6 @@ struct Planner: ~Copyable {
         if options.mustBeTail { checkTail(order) }
         warnOfLabels()
         guard !undone.isEmpty else { return }
-        if options.givesNewKeys, schema?.knowsForeignKeys != true {
-            verdict.warn(
-                "rows are restored with new keys: it is unknown whether other rows reference the old keys (\(Cascades.advice(schema)))")
-        }
         if !options.mustBeTail, let next = order.nextFile {
             verdict.warn(
                 "the binlog continues in \(next.name), which is not among the inputs: it is unknown whether the same rows were changed "

@@ -1,3 +1,4 @@
+import BinlogInput
 import Common
 
 /// Whether a foreign key referenced a table when its rows were changed, according to the binlog.
@@ -76,6 +77,15 @@ extension Planner {
     func referenced(_ table: MappedTable, _ header: EventHeader) -> Referenced {
         if table.hasReferencedFlag { return .yes }
         return format.flagsReferences && header.serverID == format.serverID && !transaction.isReplicated ? .no : .unknown
+    }
+
+    /// Refuses to give new keys to rows if other rows may refer to the old ones, and no schema shows the foreign keys.
+    mutating func checkOldKeys(_ table: MappedTable, _ header: EventHeader, at offset: UInt64, _ input: PlannedInput) {
+        guard referenced(table, header) != .no, schema?.knowsOwnForeignKeys != true, undone.blocked.insert(table.name).inserted else {
+            return
+        }
+        let reason = "other rows may reference the keys of \(table.name), which --no-primary-key would change (\(Cascades.advice(schema)))"
+        block(at: offset, input, Obstacle(reason: reason, needsSchema: true, table: TableName(table.map)))
     }
 
     /// Adds a row event that is undone to ``Plan/references``.

@@ -11,13 +11,13 @@ final class RowExamination {
         var schema: SchemaStore?
         /// See ``UndoEngine/ignoresCascades``.
         var ignoresCascades: Bool
+        /// See ``UndoEngine/addedKeys``.
+        var addedKeys: ForeignKeyLog?
         /// See ``UndoEngine/usesDefaults``.
         var usesDefaults: Bool
     }
 
     let plan: RowPlan
-    /// Whether a foreign key may have been dropped after the events.
-    let isBeforeDroppedKey: Bool
     /// The table's name today, in lower case; nil without ``Rules/hasRowEvents``.
     private let nameForRowEvents: TableName?
     /// See ``Plan/filledBySQL``.
@@ -33,18 +33,15 @@ final class RowExamination {
     /// The head of the last event without an obstacle, and whether its rows may have one. All events of a plan have the same columns.
     @exclusivity(unchecked) private var last: (action: RowsEvent.Action, flags: RowsEvent.Flags, needsRows: Bool)?
 
-    /// - Parameters:
-    ///   - order: The place in the log of the TABLE_MAP event.
-    ///   - droppedKey: The last statement that may have dropped a foreign key, if it is after that place.
-    init(_ plan: RowPlan, at order: UInt64, serverVersion: String, droppedKey: DefinitionLog.DroppedKey?, _ rules: Rules) {
+    /// - Parameter order: The place in the log of the TABLE_MAP event.
+    init(_ plan: RowPlan, at order: UInt64, serverVersion: String, _ rules: Rules) {
         let (isForSQL, schema) = (rules.isForSQL, rules.schema)
         self.plan = plan
-        isBeforeDroppedKey = droppedKey != nil
         var map = plan.table
         isMariaDB = ServerVersion(parsing: serverVersion).isMariaDB
         isDescribed = if case .same = schema?.match(&map, at: order) { true } else { false }
         let keys = schema?.foreignKeys(to: map, at: order).keys ?? []
-        cascades = Cascades(map, keys, in: serverVersion, schema, droppedKey: droppedKey, isIgnored: rules.ignoresCascades)
+        cascades = Cascades(map, keys, in: serverVersion, rules.addedKeys, isIgnored: rules.ignoresCascades)
         sql = isForSQL ? UndoTable(map) : nil
         // SQL never writes a generated column, and MySQL 5.7 logs bytes that are not JSON for a virtual one.
         jsonColumns = isForSQL ? Set(map.columns.indices.filter { map.columns[$0].type == .json && !map.columns[$0].isGenerated }) : []

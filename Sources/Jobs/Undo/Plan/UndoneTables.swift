@@ -11,8 +11,6 @@ struct UndoneTables {
     private var parents: [String: [String]] = [:]
     /// Tables in which rows are inserted again or get their old values.
     var refilled: Set<String> = []
-    /// Tables in which rows are deleted, with the foreign keys that refer to them.
-    var emptied: [String: [(child: String, key: ForeignKey)]] = [:]
     /// Whether the columns of a table differ between the schema and the binlog.
     var hasAlteredTable = false
     /// Whether a table has no known primary key.
@@ -51,7 +49,6 @@ struct UndoneTables {
         names.subtract(last)
         labelled.subtract(last)
         refilled.subtract(last)
-        for name in last { emptied[name] = nil }
         firstChanges.removeLast(last.count)
     }
 
@@ -72,13 +69,17 @@ struct MappedTables {
     /// MariaDB: the ids with rows in the open statement, and whether foreign keys may have changed other rows because of them.
     private var changed = TableIDs()
     private(set) var mayCascade = false
+    /// MariaDB: the ids that the open statement has mapped twice, as it does if a foreign key may cascade to a table that it changes itself.
+    private(set) var repeated = TableIDs()
+    /// MariaDB: whether the open statement has a DELETE that is undone and may have cascaded.
+    var undoesDelete = false
 
     mutating func removeAll() { known.removeAll() }
     mutating func find(_ id: UInt64) -> MappedTable? { known.find(id) }
     func isMapped(_ id: UInt64) -> Bool { ofStatement.contains(id) }
 
     /// Notes that the statement maps a table that is known.
-    mutating func map(_ id: UInt64) { ofStatement.insert(id) }
+    mutating func map(_ id: UInt64) { if !ofStatement.insert(id) { repeated.insert(id) } }
 
     mutating func map(_ table: MappedTable, _ id: UInt64) {
         known.insert(table, for: id, weight: table.map.columns.count)
@@ -99,6 +100,7 @@ struct MappedTables {
     mutating func endStatement() {
         ofStatement.removeAll()
         changed.removeAll()
-        mayCascade = false
+        repeated.removeAll()
+        (mayCascade, undoesDelete) = (false, false)
     }
 }

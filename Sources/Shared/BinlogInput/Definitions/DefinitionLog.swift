@@ -7,21 +7,14 @@ import Common
 ///     log.take(query, isMariaDB: false, at: 4711, gtid: nil)
 ///     log.history.fate(of: map, at: file.order(at: 815))
 package struct DefinitionLog: Sendable {
-    /// A statement that may have dropped a foreign key. It does not name the parent or the actions, so the keys before it are unknown.
-    package struct DroppedKey: Sendable {
-        /// Its place in the log; see ``FilePlace/order(at:)``.
-        package let order: UInt64
-        /// Its beginning and its place, for messages.
-        package let statement: String
-    }
-
     package private(set) var history: TableHistory
-    /// The last such statement; nil if there is none.
-    package private(set) var droppedKey: DroppedKey?
+    package private(set) var foreignKeys = ForeignKeyLog()
     /// Nil unless ``TableHints/followsNames`` is set.
     package private(set) var renames: TableRenames?
     /// ``TableStatement/renamedColumns`` of all statements.
     package private(set) var renamedColumns: Set<Set<String>> = []
+    /// The names that tables have lost by a RENAME, each with the place just before the first such statement.
+    private(set) var renamedTables: [TableName: UInt64] = [:]
     /// The new names of databases.
     private let rewrite: DatabaseRewrite
     private let mayIgnoreCase: Bool
@@ -68,16 +61,21 @@ package struct DefinitionLog: Sendable {
     package mutating func take(
         _ query: borrowing QueryEvent, isMariaDB: Bool, at offset: UInt64, gtid: @autoclosure () -> String?
     ) -> Bool {
-        if query.mayDropForeignKey(isMariaDB: isMariaDB), order(at: offset) >= droppedKey?.order ?? 0 {
-            droppedKey = DroppedKey(order: order(at: offset), statement: "\(query.excerpt) (\(place(at: offset, gtid: gtid())))")
-        }
-        guard let statement = TableStatement(orRebuild: query, isMariaDB: isMariaDB) else {
-            if let trigger = CopyTrigger(query, isMariaDB: isMariaDB) { take(trigger) }
-            return false
-        }
-        if ignoresNewCopies, ["CREATE", "DROP"].contains(StatementWords(query.query).first),
+        let statement = TableStatement(orRebuild: query, isMariaDB: isMariaDB)
+        if ignoresNewCopies, let statement, ["CREATE", "DROP"].contains(StatementWords(query.query).first),
             (statement.tables.map(\.database) + statement.databases).contains(where: rewrite.isNewName)
         {
+            return false
+        }
+        if TableStatement.mayConcernTables(query.query) {
+            var keys = exchange(&foreignKeys, with: ForeignKeyLog())
+            keys.take(
+                query, isMariaDB: isMariaDB, effects: statement.map(renamed)?.effects ?? [], at: order(at: offset), newName: newName,
+                place: place(at: offset, gtid: gtid()))
+            foreignKeys = keys
+        }
+        guard let statement else {
+            if let trigger = CopyTrigger(query, isMariaDB: isMariaDB) { take(trigger) }
             return false
         }
         take(renamed(statement), at: offset, gtid: gtid())
@@ -111,6 +109,9 @@ package struct DefinitionLog: Sendable {
     /// - Parameter statement: has the new names of databases.
     mutating func take(_ statement: TableStatement, at offset: UInt64, gtid: String?) {
         renamedColumns.formUnion(statement.renamedColumns)
+        for case .renames(let name, _) in statement.effects where renamedTables[name] == nil {
+            renamedTables[name] = order(at: max(offset, 1) - 1)
+        }
         renames?.take(statement, at: current.place.order(at: offset))
         history.add(statement, at: current.place.order(at: offset), place: place(at: offset, gtid: gtid))
     }

@@ -3,6 +3,7 @@ import Common
 import Glibc
 import LogFormat
 import LogStore
+import MySQLClient
 import Synchronization
 import Terminal
 
@@ -118,7 +119,53 @@ package struct DefinitionWalk {
         if case .file(let path)? = sources.last { readFollowing(path, among: sources) }
     }
 
-    private mutating func end() -> (log: DefinitionLog, gap: String?) {
+    /// Reads what a server has executed after the files that were read. The walk must have a ``reach``.
+    ///
+    /// - Parameters:
+    ///   - executed: The server's transactions; nil if the files have no GTIDs of MySQL. The server must then have the last file.
+    ///   - time: Without GTIDs, the reading ends after this time, in seconds since 1970.
+    /// - Throws: if the server's binlog does not continue the files, cannot be read, or has more than `maxBytes` after them.
+    mutating func readLater(from server: BinlogServer, executed: GTIDSet?, upTo time: UInt32, maxBytes: UInt64) throws(ToolError) {
+        guard let reached = exchange(&reach, with: nil), let (last, end) = reached.last else { return }
+        defer { reach = reached }
+        let stranger = ToolError(.failure, file: server.address, "it does not continue \(end.path)")
+        let start: DumpRequest.Start
+        var left = UInt64.max
+        if let executed, let gtid = last.gtid {
+            // Statements from between the files cannot be added after them, because their order matters.
+            guard executed.contains(gtid), reached.skipped.subtracting(reached.gtids).isEmpty else { throw stranger }
+            start = .gtids(lacking: reached.gtids.intersection(executed))
+            left = UInt64(executed.subtracting(reached.gtids).count)
+        } else {
+            guard end.header.endPosition > end.header.eventLength, !reached.skipsMariaDB else { throw stranger }
+            let name = InputName.withoutEnding(end.path).split(separator: "/").last ?? ""
+            start = .file(String(name), position: UInt64(end.header.endPosition - end.header.eventLength))
+        }
+        var isAfter = left != .max
+        var (byteCount, path) = (UInt64(0), "")
+        try server.read(from: start) { header, walk, _ in
+            if path != walk.reader.path {
+                path = walk.reader.path
+                log.begin("the later transactions of \(path)")
+            }
+            if [.gtid, .gtidTagged, .anonymousGTID, .mariaDBGTID].contains(header.type) {
+                guard isAfter else { throw stranger }
+                guard left > 0, executed != nil || header.timestamp <= time else { return false }
+                left -= 1
+            }
+            byteCount += UInt64(header.eventLength)
+            guard byteCount <= maxBytes else { throw ToolError(.failure, file: path, "it exceeds \(maxBytes >> 20) MiB") }
+            if isAfter { try takeEvent(header, &walk) }
+            if header.endPosition == end.header.endPosition, header.timestamp == end.header.timestamp, header.type == end.header.type {
+                isAfter = true
+            }
+            try walk.reader.finish(verifying: false)
+            return true
+        }
+        guard isAfter else { throw stranger }
+    }
+
+    mutating func end() -> (log: DefinitionLog, gap: String?) {
         if let nextFile { reportGap("\(nextFile) is missing from the binlog sequence") }
         return (log, gap)
     }

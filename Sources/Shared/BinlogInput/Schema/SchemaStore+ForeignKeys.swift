@@ -15,8 +15,13 @@ extension SchemaStore {
     ///
     /// - Parameter order: the place of the event in the log, see ``DefinitionLog``.
     package func foreignKeys(to map: TableMapEvent, at order: UInt64) -> ForeignKeysToTable {
+        foreignKeys(to: TableName(database: map.database, table: map.table), at: order)
+    }
+
+    /// Like ``foreignKeys(to:at:)``, for the name that the table has in the event.
+    package func foreignKeys(to table: TableName, at order: UInt64) -> ForeignKeysToTable {
         var found = ForeignKeysToTable()
-        let keys = keys(to: map, at: order)
+        let keys = keys(to: table, at: order)
         found.keys = keys.map { ($0.child.shown, $0.key) }
         found.cascadeTargets = Set(keys.flatMap(targets).map(\.shown))
         return found
@@ -24,13 +29,15 @@ extension SchemaStore {
 
     /// The same keys, each with the tables whose rows it may change, also indirectly.
     package func cascades(from map: TableMapEvent, at order: UInt64) -> [(key: ForeignKey, tables: [TableName])] {
-        keys(to: map, at: order).map { ($0.key, targets(of: $0).map { TableName(database: $0.database, table: $0.table) }.sorted()) }
+        keys(to: TableName(database: map.database, table: map.table), at: order).map {
+            ($0.key, targets(of: $0).map { TableName(database: $0.database, table: $0.table) }.sorted())
+        }
     }
 
-    private func keys(to map: TableMapEvent, at order: UInt64) -> [(child: Name, key: ForeignKey)] {
+    private func keys(to name: TableName, at order: UInt64) -> [(child: Name, key: ForeignKey)] {
         guard !keys.isEmpty else { return [] }
-        let today = history?.locateRows(database: map.database, table: map.table, since: order)
-        return keys(to: Name(database: today?.database ?? map.database, table: today?.table ?? map.table))
+        let today = history?.locateRows(database: name.database, table: name.table, since: order)
+        return keys(to: Name(database: today?.database ?? name.database, table: today?.table ?? name.table))
     }
 
     private func targets(of first: (child: Name, key: ForeignKey)) -> Set<Name> {

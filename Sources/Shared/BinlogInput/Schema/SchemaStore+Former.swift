@@ -21,6 +21,12 @@ extension SchemaStore {
         return former.tables.values.flatMap(namesakes).map { TableName(database: $0.database, table: $0.table) }.sorted()
     }
 
+    /// Whether ``former`` has a table of today with the same columns.
+    func isSameInFormer(_ today: TableSchema) -> Bool {
+        let name = Name(database: today.database, table: today.name)
+        return former?.table(name).map { namesakes(like: $0).contains(name) } ?? false
+    }
+
     /// The tables of today that have the name and the columns of a former one. A dump may lack databases and character sets.
     private func namesakes(like old: TableSchema) -> [Name] {
         let name = Name(database: old.database, table: old.name)

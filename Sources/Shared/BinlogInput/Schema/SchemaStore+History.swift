@@ -31,16 +31,36 @@ extension SchemaStore {
         return value
     }
 
-    /// Reads all changes of the tables before the first table is looked up: see ``DefinitionWalk``.
+    /// Reads all changes of the tables before the first table is looked up: see ``DefinitionWalk``. If the schema is from a server, this
+    /// includes the changes in that server's binlog after the sources.
+    ///
+    /// - Parameter rows: selects the tables that matter.
     package func follow(
-        _ sources: [DefinitionWalk.Source], maxLaterBytes: UInt64 = .max,
+        _ sources: [DefinitionWalk.Source], selecting rows: RowFilter = RowFilter(), maxLaterBytes: UInt64 = .max,
         meter: ProgressMeter?, logLine: @escaping (String) -> Void
     ) {
-        let (log, gap) = DefinitionWalk.read(sources, into: firstLog, maxLaterBytes: maxLaterBytes, meter: meter)
-        if let gap {
+        let reach = server == nil ? nil : LogReach(selecting: TransactionFilter())
+        var walk = DefinitionWalk(log: firstLog, maxLaterBytes: maxLaterBytes, reach: reach, meter: meter)
+        walk.read(sources)
+        walk.read(after: sources)
+        if let server {
+            unread = readLater(&walk, from: server, selecting: rows, maxBytes: maxLaterBytes)
+            if isPartial, lacksRenamedTable(in: walk.log), (try? readAllDefinitions(from: server)) != nil {
+                return follow(sources, selecting: rows, maxLaterBytes: maxLaterBytes, meter: meter, logLine: logLine)
+            }
+        } else if let gap = walk.end().gap {
             logLine("\(gap): if tables were altered there, values may get the wrong columns; put that binlog file in the input's directory")
         }
-        monitor.locked { self.log = log }
+        monitor.locked { log = walk.log }
+    }
+
+    /// Whether a table that had the name of a known table has another name today, under which its definition was not read.
+    private func lacksRenamedTable(in log: DefinitionLog) -> Bool {
+        log.renamedTables.contains { name, order in
+            guard table(Name(database: name.database, table: name.table)) != nil else { return false }
+            let rows = log.history.locateRows(database: name.database, table: name.table, since: order)
+            return rows.table.map { table(Name(database: rows.database ?? "", table: $0)) == nil } ?? false
+        }
     }
 
     /// Adds the names and types of columns that are not in the event, as they were at the time of the event.
@@ -51,6 +71,10 @@ extension SchemaStore {
         guard let history = monitor.locked({ log?.history }) else { return matchToday(&map) }
         let original = map
         let match = match(&map, at: order, history)
+        if unread != nil, original.columns.contains(where: { $0.name == nil }), let doubt = match.table.flatMap(doubt) {
+            map = original
+            return .different(doubt)
+        }
         // A file may be older than statements of the log. Its columns then have the wrong places or values, although their types fit.
         guard !isLive, original.columns.contains(where: { $0.name == nil }), map.columns != original.columns,
             let statement = history.statementMissingInSchema(database: map.database, table: map.table, at: order)

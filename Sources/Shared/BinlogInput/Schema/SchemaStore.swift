@@ -7,14 +7,11 @@ import MySQLWire
 /// The tables of `--schema`. They have information that a binlog may lack: names and types of columns, triggers and foreign keys.
 ///
 /// The schema has the definitions of today. The definitions at the time of the log are derived from the statements in the log that altered
-/// the tables since then. After ``follow(_:maxLaterBytes:meter:logLine:)``, all of these statements are known; after ``watch(maxBytes:)``,
+/// the tables since then. After ``follow(_:selecting:maxLaterBytes:meter:logLine:)``, all of these statements are known; after ``watch(maxBytes:)``,
 /// only those that were read so far.
 ///
 /// Several threads use it. If a table cannot be completed, this is reported once.
-package final class SchemaStore: @unchecked Sendable {  // Mutable state is used only inside the monitor; `notices` is thread-safe.
-    /// A larger file is a dump with data, and not a schema.
-    private static let maxFileBytes = 256 << 20
-
+package final class SchemaStore: @unchecked Sendable {  // After the log is followed, state changes only inside the monitor.
     struct Name: Hashable {
         var database: String
         var table: String
@@ -27,13 +24,20 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
     package let source: String
     /// Whether the schema is from a server, and not from a file.
     package let isLive: Bool
-    let tables: [Name: TableSchema]
+    private(set) var tables: [Name: TableSchema] = [:]
     /// By names in lower case, without names that several tables share. Servers on Windows and macOS change the letter case, and so do
     /// their dumps.
-    private let foldedTables: [Name: TableSchema]
-    private let database: DatabaseSchema
+    private var foldedTables: [Name: TableSchema] = [:]
+    private var database: DatabaseSchema
     /// The foreign keys with the tables that have them, by the names of their parents in lower case.
-    let keys: [Name: [(child: Name, key: ForeignKey)]]
+    private(set) var keys: [Name: [(child: Name, key: ForeignKey)]] = [:]
+    /// The server of `--schema URL`, and the names that the tables have there.
+    private(set) var server: SchemaServer?
+    private(set) var serverNames: [TableName] = []
+    /// Whether only the definitions that a filter needs were read from the server.
+    private(set) var isPartial = false
+    /// Nil if the statements up to the time of the schema are known, or if it is not from ``server``.
+    var unread: UnreadLog?
     /// What the user has said about the tables of the log. Set it before the log is read.
     package var hints = TableHints()
     /// The new names of databases.
@@ -55,9 +59,10 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
     ///   - source: a file with CREATE TABLE statements, or a server's URL.
     ///   - tool: the name of the tool, which the server shows.
     ///   - rewrite: See ``DatabaseRewrite/renamed(_:)``.
+    ///   - rows: A server is asked only for the definitions that are needed to print the changes that this filter selects.
     package convenience init(
         _ source: String, passwordFile: String?, tool: String, rewrite: DatabaseRewrite = DatabaseRewrite(),
-        logLine: @escaping (String) -> Void
+        selecting rows: RowFilter = RowFilter(), logLine: @escaping (String) -> Void
     ) throws(ToolError) {
         if MySQLURL.isURL(source) {
             do throws(ClientError) {
@@ -65,16 +70,15 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
                 do { url = try MySQLURL(parsing: source) } catch { throw ClientError(.unsupported, at: "--schema", error.reason) }
                 let credentials = try Credentials(for: url, passwordFile: passwordFile)
                 if let warning = credentials.warning { logLine("warning: \(warning)") }
-                var options = MySQLConnection.Options()
-                options.programName = tool
-                options.maxResultBytes = Self.maxFileBytes
-                let connection = try MySQLConnection(to: credentials.url, password: credentials.password, options: options)
-                // A limit for answers would hide tables and their foreign keys.
-                try connection.use(.definitions(lockWaitSeconds: Int(options.answerTimeoutMilliseconds / 1000)))
+                let server = SchemaServer(credentials: credentials, tool: tool)
+                let connection = try server.connect()
                 let time = try connection.query("SELECT UNIX_TIMESTAMP()").text(row: 0, column: 0).flatMap { UInt32($0) }
-                self.init(
-                    rewrite.renamed(try connection.databaseSchema()), of: url.withoutPassword, isLive: true, time: time, rewrite: rewrite,
-                    logLine: logLine)
+                let part = try connection.databaseSchema(selecting: rows, rewrite)
+                let schema = if let part { part } else { try connection.databaseSchema() }
+                self.init(rewrite.renamed(schema), of: url.withoutPassword, isLive: true, time: time, rewrite: rewrite, logLine: logLine)
+                self.server = server
+                serverNames = schema.tables.map { TableName(database: $0.database, table: $0.name) }
+                isPartial = part != nil
             } catch { throw ToolError(error) }
         } else {
             let text = try Self.read(source)
@@ -105,14 +109,7 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         self.isLive = isLive
         self.database = database
         notices = WarnOnce(logLine)
-        // A dump may create a table twice. The last definition counts.
-        let tables = Dictionary(database.tables.map { (Name(database: $0.database, table: $0.name), $0) }) { $1 }
-        self.tables = tables
-        foldedTables = Dictionary(grouping: tables) { $0.key.folded }.compactMapValues { $0.count == 1 ? $0[0].value : nil }
-        let keys = database.tables.flatMap { table in
-            table.foreignKeys.map { (child: Name(database: table.database, table: table.name), key: $0) }
-        }
-        self.keys = Dictionary(grouping: keys) { Name(database: $0.key.parentDatabase, table: $0.key.parentTable).folded }
+        index(database)
         guard tables.isEmpty else { return }
         if let account = database.restrictedAccount {
             logLine(
@@ -124,7 +121,27 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         }
     }
 
+    private func index(_ database: DatabaseSchema) {
+        self.database = database
+        // A dump may create a table twice. The last definition counts.
+        let tables = Dictionary(database.tables.map { (Name(database: $0.database, table: $0.name), $0) }) { $1 }
+        self.tables = tables
+        foldedTables = Dictionary(grouping: tables) { $0.key.folded }.compactMapValues { $0.count == 1 ? $0[0].value : nil }
+        let keys = database.tables.flatMap { table in
+            table.foreignKeys.map { (child: Name(database: table.database, table: table.name), key: $0) }
+        }
+        self.keys = Dictionary(grouping: keys) { Name(database: $0.key.parentDatabase, table: $0.key.parentTable).folded }
+    }
+
+    /// Reads all definitions from the server, after only some were read. No other thread may use the store yet.
+    func readAllDefinitions(from server: SchemaServer) throws(ClientError) {
+        index(try server.connect().databaseSchema())
+        serverNames = database.tables.map { TableName(database: $0.database, table: $0.name) }
+        isPartial = false
+    }
+
     private static func read(_ path: String) throws(ToolError) -> [UInt8] {
+        let maxFileBytes = SchemaServer.maxBytes
         var input = try ByteInput(path: path, expands: true)
         var bytes = ByteSink(capacity: 1 << 20)
         // The size of a pipe or of a compressed file is not known.
@@ -154,6 +171,14 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         case former(TableSchema?)
         /// The table was altered since, and its former columns are not known.
         case unknown(SchemaGap)
+
+        /// The table of today; nil if the schema does not describe it.
+        var table: TableSchema? {
+            switch self {
+            case .same(let table), .former(let table?): table
+            default: nil
+            }
+        }
     }
 
     /// Whether the server ignores the letter case of table names; nil if that is not known.

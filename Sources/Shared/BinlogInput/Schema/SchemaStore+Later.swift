@@ -1,0 +1,66 @@
+import Common
+import MySQLClient
+import MySQLWire
+
+/// The part of the schema server's binlog that is after the inputs and could not be read. It may have moved or renamed columns.
+struct UnreadLog {
+    var reason: String
+    /// The time of the last transaction that was read, in seconds since 1970.
+    var start: UInt32
+    /// See ``MySQLConnection/creationTimes(of:)``. The names have the new names of databases.
+    var creationTimes: [TableName: UInt32]
+
+    /// Whether a table of today was created and altered only before that part.
+    func spares(_ table: TableName) -> Bool { creationTimes[table].map { $0 < start } ?? false }
+}
+
+/// A server's schema describes the end of that server's binlog, but the inputs may be copies of older files.
+extension SchemaStore {
+    /// How much of the later binlog is read although CREATE_TIME shows no change. It does not show a RENAME TABLE or a dropped foreign key.
+    private static let maxPrecautionBytes: UInt64 = 256 << 20
+
+    /// Whether the schema is from a server that has executed statements which are not known.
+    package var lacksLaterStatements: Bool { unread != nil }
+
+    /// Continues a walk in the binlog of the schema's server.
+    ///
+    /// - Parameter rows: selects the tables that matter.
+    /// - Returns: nil if the walk has reached the time of the schema.
+    func readLater(_ walk: inout DefinitionWalk, from server: SchemaServer, selecting rows: RowFilter, maxBytes: UInt64) -> UnreadLog? {
+        guard let last = walk.reach?.last else { return nil }
+        var unread = UnreadLog(reason: "", start: last.head.header.timestamp, creationTimes: [:])
+        let selected = serverNames.filter { rows.wants(database: rewritten($0).database, table: $0.table) }
+        do throws(ToolError) {
+            var executed: GTIDSet?
+            do throws(ClientError) {
+                let connection = try server.connect()
+                if last.head.gtid != nil, !connection.isMariaDB {
+                    executed = try? GTIDSet(parsing: connection.query("SELECT @@GLOBAL.gtid_executed").text(row: 0, column: 0) ?? "")
+                }
+                if let executed, !executed.isEmpty, let reach = walk.reach, executed.isSubset(of: reach.gtids) { return nil }
+                for (name, time) in try connection.creationTimes(of: serverNames) {
+                    unread.creationTimes[rewritten(name)] = time
+                }
+            } catch { throw ToolError(error) }
+            let limit = selected.map(rewritten).allSatisfy(unread.spares) ? min(maxBytes, Self.maxPrecautionBytes) : maxBytes
+            try walk.readLater(from: server.binlog, executed: executed, upTo: time, maxBytes: limit)
+            return nil
+        } catch {
+            unread.reason = error.reason + (error.code == .notPermitted ? "; grant REPLICATION SLAVE" : "")
+            return unread
+        }
+    }
+
+    private func rewritten(_ name: TableName) -> TableName {
+        tables[Name(database: name.database, table: name.table)] != nil
+            ? name : TableName(database: rewrite.newName(of: name.database) ?? name.database, table: name.table)
+    }
+
+    /// Why a table's definition in the schema may be newer than all statements that were read; nil if it is not.
+    func doubt(about table: TableSchema) -> String? {
+        let name = TableName(database: table.database, table: table.name)
+        guard let unread, !unread.spares(name), !isSameInFormer(table) else { return nil }
+        return "it may have been altered after the inputs, and the server's later binlog was not read (\(unread.reason)); add the later "
+            + "binlog files, or specify an SQL dump from the time of the inputs with --schema"
+    }
+}
