@@ -117,7 +117,7 @@ extension IntegrationTests {
             #expect(unknown.status == .code(4) && unknown.text.contains("a TABLE_MAP but no row events for `fb`.`c`"), "\(unknown.text)")
         }
 
-        @Test("MariaDB's foreign key changes in a table that the statement changes are refused with a schema, and need one for binlog output")
+        @Test("MariaDB's cascades to a table that the statement changes are refused with a schema, and need one for binlog output")
         func cascadesInChangedTables() async throws {
             let server = try await MariaDBServer.start("flashback", options: ["--binlog-format=ROW", "--binlog-row-metadata=FULL"])
             try await server.query(
