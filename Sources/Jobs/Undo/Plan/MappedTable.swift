@@ -17,6 +17,8 @@ final class MappedTable {
     let knowsNames: Bool
     /// See ``TableMapEvent/hasGeneratedKey``. It is needed for every event, and reading it from ``map`` would copy that.
     let hasGeneratedKey: Bool
+    /// Likewise, ``TableMapEvent/hasReferencedFlag``.
+    let hasReferencedFlag: Bool
     /// Whether it is the table in which `--whole-rows` keeps its runs.
     let isOfRuns: Bool
     /// The rows that the filters select.
@@ -26,14 +28,16 @@ final class MappedTable {
     @exclusivity(unchecked) var comparedCount = 0
     /// Whether something is undone in it.
     @exclusivity(unchecked) var isUndone = false
-    /// Whether rows are deleted from it, to undo their INSERT.
-    @exclusivity(unchecked) var isEmptied = false
     /// Whether rows are put back into it.
     @exclusivity(unchecked) var isRefilled = false
     /// The type and the head of the last row event, up to its rows.
     @exclusivity(unchecked) var lastType = EventType.unknown
     @exclusivity(unchecked) var lastHead: [UInt8] = []
     @exclusivity(unchecked) var lastObstacles: [Obstacle] = []
+    /// See ``RowsEvent/mayCascade(isMariaDB:)``.
+    @exclusivity(unchecked) var lastMayCascade = false
+    /// A bit for each kind of change and each value of ``Referenced`` that ``Plan/references`` has got.
+    @exclusivity(unchecked) var recordedReferences: UInt8 = 0
     /// Warnings to report when an event with this head is undone.
     @exclusivity(unchecked) var newWarnings: [String] = []
 
@@ -49,6 +53,7 @@ final class MappedTable {
         self.cascadeTargets = cascadeTargets
         knowsNames = UndoTable.knowsNames(of: map)
         hasGeneratedKey = map.hasGeneratedKey
+        hasReferencedFlag = map.hasReferencedFlag
         self.isOfRuns = isOfRuns
         self.rows = rows
         isWanted = if case .nothing = rows { false } else { true }
