@@ -309,7 +309,9 @@ struct BinlogInspect: ParsableCommand {
             }
             if let schema {
                 options.print.schema = try SchemaStore(
-                    schema, passwordFile: passwordFile, tool: "binlog-inspect", rewrite: options.print.rewrite
+                    schema, passwordFile: passwordFile, tool: "binlog-inspect", rewrite: options.print.rewrite,
+                    // --redact looks for its names in all tables.
+                    selecting: options.print.redaction == nil ? options.print.rows : RowFilter()
                 ) { [logLevel] line in
                     LogLevel.warning.logLine(line.onOneLine, tool: "binlog-inspect", threshold: logLevel)
                 }

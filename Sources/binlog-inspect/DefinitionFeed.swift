@@ -60,7 +60,7 @@ struct DefinitionFeed {
             return
         }
         schema.hints.followsNames = followed.followsNames
-        schema.follow(sources, maxLaterBytes: Self.maxLaterBytes, meter: meter, logLine: options.logLine)
+        schema.follow(sources, selecting: options.print.rows, maxLaterBytes: Self.maxLaterBytes, meter: meter, logLine: options.logLine)
         survey = schema.definitions
     }
 

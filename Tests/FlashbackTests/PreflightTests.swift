@@ -317,7 +317,7 @@ import Testing
         func warnings(_ set: String) throws -> [Substring] {
             var undo = UndoEngine(output: .binlog)
             undo.transactions.included = try GTIDSet(parsing: Self.gtid + set)
-            return try Self.warnings(script, undo).filter { !$0.contains("ON DELETE CASCADE") }.map { $0.prefix { $0 != "(" } }
+            return try Self.warnings(script, undo).map { $0.prefix { $0 != "(" } }
         }
         let kept = "later changes to `shop`.`a` are not undone "
         #expect(try warnings("1") == [kept[...]])
@@ -352,7 +352,7 @@ import Testing
                 script.gtid()
                 script.query(text)
             }
-            return try Self.warnings(script, undo).filter { !$0.contains("ON DELETE CASCADE") }
+            return try Self.warnings(script, undo)
         }
         #expect(try add(["CREATE USER x", "GRANT SELECT ON a TO x", "CREATE VIEW v AS SELECT * FROM a", "REPAIR TABLE b"]) == [])
         let others = try add(["DELETE FROM b", "INSERT INTO b VALUES (1)"])

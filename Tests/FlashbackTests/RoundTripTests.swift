@@ -21,7 +21,10 @@ import Testing
     func twice(file: Corpus.File) throws {
         let folder = try TemporaryFolder()
         try Self.undo(file, in: folder, to: "undo")
-        try UndoEngine(output: .binlog).undo([folder.path("undo")], to: folder.path("redo"))
+        var undo = UndoEngine(output: .binlog)
+        // MySQL 5.5 does not log whether foreign keys refer to a table.
+        undo.ignoresCascades = true
+        try undo.undo([folder.path("undo")], to: folder.path("redo"))
         let original = try RowChanges.read(file.path(folder), excluding: file.excluded).transactions
         #expect(try RowChanges.read(folder.path("redo")).transactions == original)
     }

@@ -23,6 +23,8 @@ import Testing
         for (server, warningCount) in [(7, 1), (8, 0)] as [(UInt32, Int)] {
             var undo = UndoEngine(output: .binlog)
             undo.transactions.serverID = server
+            // The file is that of a replica, so it does not show whether foreign keys refer to the table.
+            undo.ignoresCascades = true
             #expect(try ReadEvent.shape(folder.undo(script, undo)) == ["begin", "map \(server)", "delete \(server) end", "commit"])
             let warnings = try undo.examine([folder.write(script.bytes)]).verdict.warnings
             #expect(warnings.count { $0.hasPrefix("later changes to `shop`.`t` are not undone") } == warningCount)

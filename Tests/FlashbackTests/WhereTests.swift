@@ -73,7 +73,7 @@ import Testing
             let verdict = try undo.examine([folder.write(Self.changes.bytes)]).verdict
             #expect(verdict.transactionCount == 2 && verdict.rowEventCount == 2)
             #expect(
-                verdict.warnings.filter { !$0.contains("ON DELETE CASCADE") } == [
+                verdict.warnings == [
                     "only some of the changes are undone: --where does not select all rows of `shop`.`a`"
                 ])
         }

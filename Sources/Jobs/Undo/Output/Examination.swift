@@ -9,7 +9,6 @@ struct Examination: SharedOutput, ~Copyable {
     private let queue: WorkQueue
     private var number = 0
     private let rules: RowExamination.Rules
-    private let droppedKey: DefinitionLog.DroppedKey?
     private var serverVersion = ""
     private var reversal = RowsReversal()
     private var table: RowExamination?
@@ -20,7 +19,6 @@ struct Examination: SharedOutput, ~Copyable {
         all = findings
         self.queue = queue
         self.rules = rules
-        droppedKey = rules.schema?.definitions?.droppedKey
     }
 
     mutating func begin(_ number: Int) {
@@ -44,12 +42,8 @@ struct Examination: SharedOutput, ~Copyable {
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
         findings.noteEvent()
-        // A table keeps its id, and so its plan, while another table is altered.
-        let isBeforeDroppedKey = droppedKey != nil && findings.place?.order ?? 0 < droppedKey?.order ?? 0
-        if table?.plan !== plan.plan || table?.isBeforeDroppedKey != isBeforeDroppedKey {
-            table = RowExamination(
-                plan.plan, at: findings.place?.order ?? 0, serverVersion: serverVersion, droppedKey: isBeforeDroppedKey ? droppedKey : nil,
-                rules)
+        if table?.plan !== plan.plan {
+            table = RowExamination(plan.plan, at: findings.place?.order ?? 0, serverVersion: serverVersion, rules)
         }
         guard try table?.examine(event, plan.event, findings) ?? true else { return }
         try reversal.check(event, header, plan)

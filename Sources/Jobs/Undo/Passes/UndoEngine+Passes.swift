@@ -73,7 +73,7 @@ extension UndoEngine {
         }
         let rules = RowExamination.Rules(
             isForSQL: output == .sql, hasRowEvents: mode.changesRows, schema: schema, ignoresCascades: ignoresCascades,
-            usesDefaults: usesDefaults)
+            addedKeys: addedKeys, usesDefaults: usesDefaults)
         let threads = Threads(threadCount, on: queue, options(preflight.planner.plan)) { Examination(findings, queue, rules) }
         let meter = showsProgress ? ProgressMeter("flashback: reading", of: InputKind.byteCount(of: inputs, archives)) : nil
         defer { meter?.end() }
@@ -145,8 +145,8 @@ extension UndoEngine {
         if verdict.transactionCount > 0, !mode.isOnline {
             // With a target, no output leaves the foreign keys to the server.
             if plan.keepsLaterRows { try findings.reportRisksToKeptRows(to: &verdict, areAccepted: mode.hasTarget || ignoresCascades) }
-            for warning in Cascades.warnings(of: undone.emptied, keepsLaterRows: plan.keepsLaterRows, schema) { verdict.warn(warning) }
         }
+        try examineCascades(plan, undone, schema?.definitions ?? preflight.planner.definitions, &verdict)
         verdict.sortBlockers(byFile: plan.inputs.map(\.path))
         // The tables of an online schema change are recognised by the statements that have created them.
         let mayBeCopy = undone.firstChanges.contains { $0.table.hasPrefix("_") || $0.table.hasPrefix("lhmn_") }
@@ -173,7 +173,7 @@ extension UndoEngine {
         files.meter = meter
         schema.hints = hints
         if let server { return try followDefinitions(in: inputs, files, schema, upTo: server, meter: meter) }
-        schema.follow(try files.definitionSources(of: inputs), meter: meter, logLine: logLine)
+        schema.follow(try files.definitionSources(of: inputs), selecting: rows, meter: meter, logLine: logLine)
         return LaterLog()
     }
 
