@@ -123,7 +123,8 @@ package struct UndoJob {
             if mode == .write { try write(plan, undo, transactionCount: verdict.transactionCount) }
             return .done
         }
-        return mode == .apply ? try apply(plan, undo, on: server) : try verify(plan, undo, on: server)
+        return mode == .apply
+            ? try apply(ExaminedLog(undo: undo, plan: plan, verdict: verdict), on: server) : try verify(plan, undo, on: server)
     }
 
     private func write(_ plan: Plan, _ undo: UndoEngine, transactionCount: UInt64) throws(ToolError) {
@@ -137,17 +138,22 @@ package struct UndoJob {
         logLine(.notice, "\(transactionCount.counting("transaction")) can be undone; nothing was written")
     }
 
-    private func apply(_ plan: Plan, _ undo: UndoEngine, on server: Target) throws(ToolError) -> Outcome {
+    private func apply(_ log: ExaminedLog, on server: Target) throws(ToolError) -> Outcome {
+        let (plan, undo) = (log.plan, log.undo)
         try announce(plan, undo)
         try undo.checkSelection()
         let job = try ApplyJob(undo, plan, on: server, isDryRun: dialogue.isDryRun, logLine: logLine)
         guard job.obstacles.isEmpty else { return refuse(job.obstacles) }
-        if try job.propose(in: dialogue) { try job.perform(in: dialogue) }
-        return .done
+        try checkTransactionsAreWhole(in: log, on: server)
+        guard try job.propose(in: dialogue) else { return .done }
+        try job.perform(in: dialogue)
+        guard let change = plan.laterChange else { return .done }
+        return refuse(
+            ["changes made after this run started were not undone (first: \(change)); run the command again to undo them"], as: .conflicts)
     }
 
     private func verify(_ plan: Plan, _ undo: UndoEngine, on server: Target) throws(ToolError) -> Outcome {
-        if mode == .verifyUndone { try undo.checkSelection() }
+        try undo.checkSelection()
         let (obstacles, isUndecided) = try undo.verify(plan, on: server, report: { print($0.onOneLine) }, logLine: logLine)
         return obstacles.isEmpty ? .done : refuse(obstacles, as: isUndecided ? .undecidable : .irreversible)
     }

@@ -89,10 +89,6 @@ struct ApplyJob: PlannedJob {
             )
         }
         logLine(.notice, "\(Wording.transactions(count)) \(result)")
-        guard let change = plan.laterChange else { return }
-        logLine(
-            .warning,
-            "changes made after this run started were not undone (first: \(change)); run the command again to undo them")
     }
 
     /// How often a transaction is tried if it meets the locks of other sessions.

@@ -108,7 +108,7 @@ final class RepairJob: PlannedJob {
         while true {
             let (counts, examples) = try preview()
             dialogue.show(examples.lines + RepairText.plan(counts, context.settings, triggeredTables: context.tables.triggered))
-            guard let (column, _) = counts.conflictingColumn, dialogue.canAsk, !dialogue.isConfirmed else { break }
+            guard let (column, _) = counts.conflictingColumn, dialogue.offersChoices else { break }
             let isLeftOut = dialogue.agrees(to: "Leave \(column.onOneLine) unchanged in all rows?")
             try context.target.reconnectIfLost()
             guard isLeftOut else { break }

@@ -18,10 +18,10 @@ extension UndoEngine {
     ) throws(ToolError) -> (obstacles: [String], isUndecided: Bool) {
         let isUndone = mode == .verifyUndone
         let summary = try summary(plan)
-        guard !isUndone || summary.transactionCount > 0 else {
+        guard summary.transactionCount > 0 else {
             throw ToolError(
-                .usage, file: "--undone", "no row changes match the filters, so there is nothing to verify",
-                hint: "use the same inputs and filters as for the undo")
+                .usage, file: "--verify", "no row changes match the filters, so there is nothing to verify",
+                hint: isUndone ? "use the same inputs and filters as for the undo" : "use other inputs, or fewer filters")
         }
         let nameless = summary.namelessTables.sorted().map {
             "the column names of \($0.quoted) are missing from the binlog, or differ from those on the server"

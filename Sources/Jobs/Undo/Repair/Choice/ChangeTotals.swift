@@ -8,6 +8,9 @@ struct ChangeTotals {
         var rowCount: UInt64
         /// Whether it has the other columns of rows that are chosen.
         var isOfChosenRows = false
+
+        /// Whether another part has the same table and statement.
+        func isAlike(_ other: Part) -> Bool { kind.table == other.kind.table && kind.statement == other.kind.statement }
     }
 
     /// By their kinds without columns.

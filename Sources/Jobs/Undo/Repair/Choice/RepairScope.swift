@@ -37,13 +37,13 @@ struct RepairScope {
         var whole = RowFilter()
         (whole.excludedDatabases, whole.excludedTables) = (rows.excludedDatabases, rows.excludedTables)
         self.whole = whole
-        let cuts = rows.selectsRows || !rows.tables.isEmpty || !rows.databases.isEmpty || !settings.columns.isEmpty
+        let cuts = rows.cutsTransactions || !settings.columns.isEmpty
         all = cuts ? try choice.changes(in: log.walk(whole, ColumnChoice())) : choice.changes
     }
 
-    /// Asks about columns and tables. Without a terminal, it takes the usual answers.
+    /// Asks about columns and tables.
     ///
-    /// - Throws: `usage` if `--yes` leaves such a question open.
+    /// - Throws: `usage` if there is such a question, and nobody to ask.
     mutating func settle() throws(ToolError) {
         if settings.columns.isEmpty { try settleColumns() }
         if !settings.excludesRest { try settleRows() }
@@ -59,8 +59,7 @@ struct RepairScope {
     /// - Returns: No lines if nothing is left.
     func lastLines(widening typed: RepairCommandLine) throws(ToolError) -> [String] {
         guard mayMissRest else { return [] }
-        let uncut = settings.columns.isEmpty ? all : try choice.changes(in: log.walk(whole, settings.columns))
-        let rest = uncut.parts(besides: chosen).filter { !$0.isOfChosenRows }
+        let rest = try cutOff()
         var lines = rest.isEmpty ? [] : ["Not selected, in the same transactions: \(Self.names(of: rest))."]
         var wider = typed
         wider.replaceRows(with: [])
@@ -74,6 +73,12 @@ struct RepairScope {
         // A connection of a pool also serves other requests, so a person has to read that list.
         let text = dialogue.isConfirmed && action == nil ? wider.text : wider.askingText
         return lines + ["If these changes are part of the incident, undo everything with:", "    " + text]
+    }
+
+    /// The rows of the chosen transactions that the filters do not select, and that no exclusion names.
+    private func cutOff() throws(ToolError) -> [Part] {
+        let uncut = settings.columns.isEmpty ? all : try choice.changes(in: log.walk(whole, settings.columns))
+        return uncut.parts(besides: chosen).filter { !$0.isOfChosenRows }
     }
 
     private static func names(of parts: [Part]) -> String {
@@ -106,9 +111,8 @@ struct RepairScope {
         return TableName(database: rows?.database ?? name.database, table: rows?.table ?? name.table)
     }
 
-    /// - Parameter usually: The default answer; nil if the user must type one. Without a terminal, nil means no.
+    /// - Parameter usually: The default answer; nil if the user must type one.
     private func agrees(to question: String, usually: Bool?) throws(ToolError) -> Bool {
-        guard dialogue.canAsk else { return usually == true }
         let answer = dialogue.ask("\(question.onOneLine) [\(usually.map { $0 ? "Y/n" : "y/N" } ?? "y/n")] ", help: "Type y or n.") { text in
             let word = text.lowercased().filter { !$0.isWhitespace }
             return word.isEmpty ? usually : ["y": true, "yes": true, "n": false, "no": false][word]
@@ -146,9 +150,9 @@ struct RepairScope {
         }
         guard !others.isEmpty else { return }
         let (options, also) = (limited.included.flatMap { ["--column", $0] }, Wording.list(Set(others)))
-        guard !dialogue.isConfirmed else {
+        guard dialogue.offersChoices else {
             throw ToolError(
-                .usage, file: "--yes",
+                .usage, file: "--repair",
                 "cannot prompt for what to revert: the selected transactions also changed \(also), which may be legitimate writes",
                 hint: "add \(options.map(ShellText.word).joined(separator: " ")) to revert only \(Wording.list(limited.included)), "
                     + "or --column '*' for all columns")
@@ -165,58 +169,88 @@ struct RepairScope {
 
     // MARK: - Rows
 
+    /// The changes that the filters cut off from the chosen transactions, and that the user must decide about.
+    private struct Rest {
+        /// Not empty.
+        let parts: [Part]
+        /// The line before them.
+        let heading: String
+        /// What they are, for an error.
+        let kind: String
+        /// Whether they are usually undone, too; nil if the user must type an answer.
+        let isUsual: Bool?
+    }
+
+    /// - Throws: `usage` if the filters leave a part of the chosen transactions to be decided about.
+    func checkIsWhole() throws(ToolError) {
+        guard let rest = try rest() else { return }
+        let way =
+            rows.conditions.isEmpty
+            ? "use \(widened(by: rest.parts).options.map(ShellText.word).joined(separator: " "))"
+            : "select the transactions with --gtid alone"
+        throw ToolError(
+            .usage, file: "--repair", "the filters exclude \(rest.kind): \(Self.names(of: rest.parts))",
+            hint: "\(way) to undo these changes too, or add --exclude-rest to keep them")
+    }
+
     private mutating func settleRows() throws(ToolError) {
-        let rest = settings.columns.included.isEmpty ? all.parts(besides: chosen).filter { !$0.isOfChosenRows } : []
-        let (tied, torn, hasConditions) = (tied(rest), try torn(), !rows.conditions.isEmpty)
-        let needed = tied.isEmpty ? torn : tied
-        if dialogue.isConfirmed {
-            guard !needed.isEmpty else { return }
-            let way =
-                hasConditions
-                ? "select the transactions with --gtid and omit \(rows.conditionOptions)"
-                : "use \(widened(by: needed).options.map(ShellText.word).joined(separator: " "))"
-            let kind = tied.isEmpty ? "part of a small transaction" : "changes that are related to the selected ones by a foreign key"
-            throw ToolError(
-                .usage, file: "--yes", "the filters exclude \(kind): \(Self.names(of: needed))",
-                hint: "\(way) to undo these changes too, or add --exclude-rest to keep them")
-        }
-        // A small transaction is one action of a person, also if no foreign key connects its tables.
-        let small =
-            rest.isEmpty || hasConditions && !dialogue.canAsk
-            ? [] : try choice.changes(ofSmallIn: log.walk(whole, settings.columns), besides: log.walk(rows, settings.columns))
-        let usual =
-            needed
-            + small.filter { part in !needed.contains { ($0.kind.table, $0.kind.statement) == (part.kind.table, part.kind.statement) } }
-        // The filter is widened by tables, and so also selects their rows in large transactions.
-        let reached = rest.filter { part in usual.contains { $0.kind.table == part.kind.table } }
-        let offered = usual.isEmpty ? rest : hasConditions ? usual : reached
-        // A condition is meant to leave other rows of its table.
-        guard !usual.isEmpty || dialogue.canAsk && offered.contains(where: { !hasConditions || !chosen.hasTable($0.kind.table) }) else {
-            return
-        }
-        let heading =
-            usual.isEmpty
-            ? "The same transactions also changed:"
-            : usual.count == tied.count
-                ? "These changes in the same transactions are related by a foreign key:"
-                : tied.isEmpty
-                    ? "The filters exclude these parts of small transactions:" : "The same transactions contain these related changes:"
-        dialogue.show([heading] + Self.table(offered) { _ in nil })
-        guard dialogue.canAsk || !hasConditions else { return dialogue.show(["To keep these changes, add --exclude-rest."]) }
+        guard dialogue.offersChoices else { return try checkIsWhole() }
+        guard let rest = try rest() else { return }
+        let hasConditions = !rows.conditions.isEmpty
+        dialogue.show([rest.heading] + Self.table(rest.parts) { _ in nil })
         let question = hasConditions ? "Undo them, too, and all other rows that \(rows.conditionOptions) excludes?" : "Undo them, too?"
-        // Without its conditions, the filter also selects the rest of large transactions.
-        let isAllSmall = !small.isEmpty && small.map(\.rowCount) == rest.map(\.rowCount)
-        let isExact = reached.reduce(0) { $0 + $1.rowCount } == usual.reduce(0) { $0 + $1.rowCount }
-        let isUsual = hasConditions ? isAllSmall : isExact || !tied.isEmpty
-        guard try agrees(to: question, usually: usual.isEmpty ? false : isUsual ? true : nil) else {
-            if !needed.isEmpty { command.add(["--exclude-rest"]) }
-            return
-        }
-        let (wider, options) = widened(by: offered)
+        guard try agrees(to: question, usually: rest.isUsual) else { return command.add(["--exclude-rest"]) }
+        let (wider, options) = widened(by: rest.parts)
         (rows, isWidened) = (wider, true)
         command.replaceRows(with: options)
         chosen = try choice.changes(in: log.walk(rows, settings.columns))
-        if hasConditions { try settleRows() }
+        // The printed command must leave no question open.
+        try settleRows()
+    }
+
+    /// The one rule for what half of a transaction is. Nil if nothing is left to decide.
+    private func rest() throws(ToolError) -> Rest? {
+        let rest = settings.columns.included.isEmpty ? try withoutAuditTrails(cutOff()) : []
+        let hasConditions = !rows.conditions.isEmpty
+        let tied = tied(rest)
+        let needed = tied.isEmpty ? try torn() : tied
+        // A small transaction is one action of a person, also if no foreign key connects its tables.
+        let ofSmall =
+            rest.isEmpty ? [] : try choice.changes(ofSmallIn: log.walk(whole, settings.columns), besides: log.walk(rows, settings.columns))
+        let small = ofSmall.filter { part in rest.contains(where: part.isAlike) }
+        let usual = needed + small.filter { part in !needed.contains(where: part.isAlike) }
+        guard !usual.isEmpty else {
+            // A condition is meant to leave other rows of its table.
+            guard rest.contains(where: { !hasConditions || !chosen.hasTable($0.kind.table) }) else { return nil }
+            return Rest(parts: rest, heading: "The same transactions also changed:", kind: "part of a transaction", isUsual: false)
+        }
+        // The filter is widened by tables, and so also selects their rows in large transactions.
+        let reached = rest.filter { part in usual.contains { $0.kind.table == part.kind.table } }
+        let isExact = reached.reduce(0) { $0 + $1.rowCount } == usual.reduce(0) { $0 + $1.rowCount }
+        // Without its conditions, the filter also selects the rest of large transactions.
+        let isAllSmall = !small.isEmpty && small.map(\.rowCount) == rest.map(\.rowCount)
+        let heading =
+            usual.count == tied.count
+            ? "These changes in the same transactions are related by a foreign key:"
+            : tied.isEmpty
+                ? "The filters exclude these parts of small transactions:" : "The same transactions contain these related changes:"
+        return Rest(
+            parts: hasConditions ? usual : reached, heading: heading,
+            kind: tied.isEmpty ? "part of a small transaction" : "changes that are related to the selected ones by a foreign key",
+            isUsual: (hasConditions ? isAllSmall : isExact || !tied.isEmpty) ? true : nil)
+    }
+
+    /// Leaves out what the triggers of the chosen tables have written, if a repair keeps that even without a filter.
+    private func withoutAuditTrails(_ parts: [Part]) throws(ToolError) -> [Part] {
+        guard !parts.isEmpty, settings.triggers != .undo else { return parts }
+        var kept: Set<TableName> = []
+        for part in chosen.parts {
+            for trigger in try TableTrigger.all(of: today(part.kind.table), on: server) where trigger.event == part.kind.statement {
+                kept.formUnion(settings.triggers == .fire ? trigger.written : trigger.inserted)
+            }
+        }
+        let changed = settings.triggers == .fire ? [] : all.parts.filter { $0.kind.statement != "INSERT" }.map(\.kind.table)
+        return parts.filter { !kept.contains(today($0.kind.table).lowercased) || changed.contains($0.kind.table) }
     }
 
     /// What conditions cut off from small transactions in the chosen tables and columns, such as the other half of a transfer.
@@ -263,4 +297,17 @@ struct RepairScope {
         let types = filter.changes.isEmpty ? [] : ["--type", filter.changes.map(\.rawValue).sorted().joined(separator: ",")]
         return (filter, ["--table", tables.joined(separator: ",")] + types)
     }
+}
+
+extension RowFilter {
+    /// Whether it may select some row changes of a transaction, and not others. An exclusion does not count: it says what stays.
+    var cutsTransactions: Bool {
+        !tables.isEmpty || !databases.isEmpty || !conditions.isEmpty
+            || !changes.isEmpty && !changes.isSuperset(of: [.insert, .update, .delete])
+    }
+}
+
+extension Dialogue {
+    /// Whether a person answers the questions of a repair. It does not depend on `--dry-run`, so that a dry run shows what `--yes` does.
+    var offersChoices: Bool { canAsk && !isConfirmed }
 }
