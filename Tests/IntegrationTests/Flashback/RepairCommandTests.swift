@@ -70,7 +70,8 @@ extension IntegrationTests {
         func story() async throws {
             let shop = try await Shop()
             let refusals: [(options: String, answers: [String]?, code: Int32, text: String)] = [
-                ("", nil, 64, " --gtid "), (" --dry-run", nil, 0, "1,987 rows"), (" --yes", nil, 64, "--gtid or --thread"),
+                ("", nil, 64, " --gtid "), (" --dry-run", nil, 64, "--gtid or --thread"), (" --dry-run", ["1\n"], 0, "1,987 rows"),
+                (" --yes", nil, 64, "--gtid or --thread"),
                 (" --type delete", nil, 64, "no row changes match the filters"), ("", ["9\n", "1\n", "n\n"], 1, "Enter line numbers"),
                 ("", ["\u{04}"], 1, "nothing was changed"),
             ]
@@ -102,10 +103,12 @@ extension IntegrationTests {
         func positions() async throws {
             let shop = try await Shop(options: ["--gtid-mode=OFF"])
             try await shop.server.execute("CREATE TABLE shop.other (id INT PRIMARY KEY); DROP TABLE shop.other")
-            let plan = try await shop.run("flashback --repair mysql://admin@db1 --since -15m")
+            let list = try await shop.run("flashback --repair mysql://admin@db1 --since -15m")
             #expect(
-                plan.status == .code(64) && plan.text.contains("DROP TABLE") && plan.text.contains("kingbus-ctl restore"), "\(plan.text)")
-            #expect(!plan.text.contains("CREATE TABLE"))
+                list.status == .code(64) && list.text.contains("DROP TABLE") && list.text.contains("kingbus-ctl restore"), "\(list.text)")
+            #expect(!list.text.contains("CREATE TABLE"))
+            let plan = try await shop.run(try Self.printedCommand(in: list.text))
+            #expect(plan.status == .code(0), "\(plan.text)")
             let command = try Self.printedCommand(in: plan.text)
             let result = try await shop.run(command)
             #expect(command.contains("--position") && result.status == .code(5), "\(command)\n\(result.text)")

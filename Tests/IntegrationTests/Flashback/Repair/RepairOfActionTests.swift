@@ -7,7 +7,9 @@ extension IntegrationTests.RepairOfApplications {
         let mysql = try await MySQLServer.start("actions")
         let server = RepairedServer(mysql)
         await server.check([
-            "a small transaction on a terminal": server.offersSmallTransaction, "a small transaction with --yes": server.namesRest,
+            "a small transaction on a terminal": server.offersSmallTransaction, "half of a transaction with --yes": server.refusesHalf,
+            "a dry run": server.doesWhatDryRunShows, "what only looks like a half": server.acceptsWholeTransactions,
+            "a collation": server.followsCollation, "nothing to verify": server.refusesEmptyVerification,
             "several transactions": { try await server.namesConnection(on: mysql) },
             "a small and a large transaction": server.countsLargeTransaction,
             "a thread before a failover": server.repeatsReasonRarely,
@@ -61,16 +63,62 @@ extension RepairedServer {
         #expect(text.contains(/200 rows +INSERT fb.ledger\s+Undo them, too\? \[y\/n\]/), "\(text)")
     }
 
-    fileprivate func namesRest() async throws {
+    fileprivate func refusesHalf() async throws {
+        // A small transaction, a large one, and one statement.
+        for (count, sql) in [(1, Self.removal), (200, Self.removal), (1, "DELETE t, revision FROM t, revision")] {
+            try await begin(with: Self.wiki.replacing(Self.items(1), with: Self.items(count)))
+            let gtid = ["--gtid", try await commit(sql)]
+            for filter in [["--table", "fb.t"], ["--where", "price>0"], ["--table", "fb.t", "--whole-rows"]] {
+                for consent in ["--yes", "--dry-run"] {
+                    let text = try await repair(gtid + filter + [consent], expecting: 64)
+                    #expect(text.contains("DELETE fb.revision (2 rows)") && text.contains("--exclude-rest"), "\(text)")
+                }
+            }
+            try await expect(Self.pages, ["0 0"])
+            // The command that a declined question leads to has the answer.
+            let plan = try await repair(gtid + ["--table", "fb.t", "--dry-run"], answers: ["n"])
+            try await repair(Self.printedOptions(in: plan) + (count > 1 ? ["--whole-rows"] : []))
+            try await expect(Self.pages, ["\(count) 0"])
+            try await repair(Self.widerOptions(in: plan) + ["--yes"])
+            try await expect(Self.pages, ["\(count) 2"])
+        }
+    }
+
+    /// One connection has written two lines of the list.
+    fileprivate func doesWhatDryRunShows() async throws {
         try await begin(with: Self.wiki)
-        let options = try await sinceNow() + ["--table", "fb.t", "--yes"]
-        try await run(Self.removal)
-        #expect(try await !repair(options + ["--exclude-rest", "--dry-run"]).contains("Not selected"))
-        let text = try await repair(options)
-        try await expect(Self.pages, ["1 0"])
-        #expect(text.contains("Not selected, in the same transactions: DELETE fb.revision (2 rows)."), "\(text)")
-        #expect(try await !repair(Self.widerOptions(in: text)).contains("Not selected"))
-        try await expect(Self.pages, ["1 2"])
+        let since = try await sinceNow()
+        try await run("UPDATE t SET price=0; DELETE FROM revision")
+        let (plan, result) = (try await repair(since + ["--dry-run"]), try await repair(since + ["--yes"]))
+        let changes = /(?s)Changes to undo \(2 transactions\).*?UPDATE fb.t: price/
+        #expect(try #require(plan.firstMatch(of: changes), "\(plan)").0 == result.firstMatch(of: changes)?.0, "\(result)")
+        try await expect("SELECT price FROM t; \(Self.pages)", ["10", "1 2"])
+    }
+
+    fileprivate func acceptsWholeTransactions() async throws {
+        try await begin(with: Self.auditedItems(2, after: "UPDATE"))
+        try await undo(try await commit("UPDATE t SET price=0"), .repair, ["--table", "fb.t"])
+        try await expect("SELECT price FROM t; SELECT COUNT(*) FROM audit", ["10", "20", "2"])
+        try await begin(with: Self.items(2))
+        try await undo(try await commit("UPDATE t SET price=10, stock=0"), .repair, ["--table", "fb.t", "--exclude-column", "stock"])
+        try await undo(try await commit("DELETE FROM t"), .repair, ["--where", "id=2"])
+        try await expect("SELECT * FROM t", ["2 20 0"])
+    }
+
+    fileprivate func followsCollation() async throws {
+        try await begin(
+            with: "SET NAMES utf8mb4; CREATE TABLE t (id INT PRIMARY KEY, city VARCHAR(9) COLLATE utf8mb4_general_ci); "
+                + "INSERT INTO t VALUES (1, 'Zurich'), (2, 'zurich'), (3, 'Zürich'), (4, 'Bern')")
+        let accident = try await commit("DELETE FROM t")
+        #expect(try await undo(accident, .repair, ["--where", "city='Zurich'"], expecting: 64).errors.contains("BINARY"))
+        try await undo(accident, .repair, ["--where", "city IN (BINARY 'Zurich', BINARY 'Zürich')"])
+        try await expect("SELECT id FROM t", ["1", "3"])
+    }
+
+    fileprivate func refusesEmptyVerification() async throws {
+        try await begin(with: Self.wiki)
+        let result = try await Command.flashback(["--verify", url, "--gtid", try await commit("DELETE FROM t"), "--type", "update", url])
+        #expect(result.status == .code(64) && result.errors.contains("nothing to verify"), "\(result.errors)")
     }
 
     /// Another connection, and the same one twelve seconds earlier, have made right changes.

@@ -94,7 +94,7 @@ extension RepairedServer {
         #expect(try await repair(options + ["--where", "price=0"], expecting: 64).contains("--became"))
         try await repair(options + ["--became", "price=0"], expecting: 5)
         try await expect("SELECT * FROM t", ["1 10 5", "2 20 4", "3 33 5"])
-        #expect(try await repair(options.dropLast() + ["--dry-run"]).contains("price → 0 [already repaired]"))
+        #expect(try await repair(options.dropLast() + ["--dry-run"], expecting: 64).contains("price → 0 [already repaired]"))
     }
 
     fileprivate func keepsRightColumns() async throws {
@@ -131,9 +131,8 @@ extension RepairedServer {
     fileprivate func asksAboutChildrenOfCondition() async throws {
         try await begin(with: Self.family(3))
         let options = ["--gtid", try await commit(Self.deletion), "--table", "fb.t", "--where", "id=1"]
-        let plan = try await repair(options + ["--dry-run"])
-        #expect(try plan.contains("are related by a foreign key:") && !Self.printedOptions(in: plan).contains("--exclude-rest"), "\(plan)")
-        try await repair(options, answers: ["n", "y"])
+        #expect(try await repair(options + ["--dry-run"], expecting: 64).contains("related to the selected ones by a foreign key"))
+        #expect(try await repair(options, answers: ["n", "y"]).contains("are related by a foreign key:"))
         try await expect(Self.counts, ["1 0"])
     }
 
@@ -209,7 +208,7 @@ extension RepairedServer {
         let since = try await sinceNow()
         let accident = try await commit("UPDATE t SET price=0")
         try await run("GRANT SELECT ON fb.* TO guest")
-        #expect(try await !repair(since + ["--dry-run"]).contains("restore"))
+        #expect(try await !repair(since + ["--dry-run"], answers: ["1"]).contains("restore"))
         // The client would remove the comment that pt-table-checksum sends.
         try await run(
             "SET binlog_format=STATEMENT; PREPARE sum FROM 'REPLACE INTO checksums SELECT 1, BIT_XOR(CRC32(price)) FROM t /*checksum table*/'; EXECUTE sum"

@@ -85,7 +85,12 @@ struct ShopBatch {
             case .wrongTransfers, .deletedRoles: []
             }
         let folder = try TemporaryFolder("shop")
-        let plan = try await Command.flashback(["--repair", server.url, "--gtid", gtids, "--dry-run"] + found)
+        let command = ["--repair", server.url, "--gtid", gtids, "--dry-run"] + found
+        var plan = try await Command.flashback(command)
+        // Without a terminal, the DBA answers a question with the options that the refusal names.
+        if plan.status == .code(64), let answer = plan.errors.firstMatch(of: #/(?:add|use) (--(?:column|table) .*?) to (?:revert|undo) /#) {
+            plan = try await Command.flashback(command + answer.1.split(separator: " ").map(String.init))
+        }
         guard plan.status == .code(0) else { throw WrongResult(description: "\(accident): \(plan.text)\(plan.errors)") }
         let options = try RepairedServer.printedOptions(in: plan.text) + ["--conflicts", folder.path("conflicts")]
         let (url, parts) = (server.url, random.pick(["2", "9", "5000"]))
