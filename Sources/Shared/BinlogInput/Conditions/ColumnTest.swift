@@ -1,11 +1,20 @@
 import Common
-import Synchronization
 
 /// A test of one column of a table, prepared for its rows.
 struct ColumnTest: Sendable {
     /// The index of the column in the table.
     let column: Int
+    /// The column and its table, for messages.
+    let name: String
     let test: ValueTest
+
+    /// - Parameter scratch: memory for the value's text, if it is needed. It also takes a near match.
+    func truth(of value: borrowing RowValue, _ scratch: inout ComparisonScratch) -> Truth {
+        if let truth = test.truth(of: value, &scratch) { return truth }
+        let isOrder = if case .comparison(let comparison, _) = test { comparison.isOrder } else { false }
+        scratch.nearMatch = NearMatch(scratch.text(of: value), in: name, isOrder: isOrder)
+        return .missing
+    }
 }
 
 /// A comparison with a column's values.
@@ -18,10 +27,10 @@ enum ValueTest: Sendable {
     case isIn([ColumnValue], hasNull: Bool)
     /// The same for a list of integers. It is sorted, because it may have thousands of values.
     case isAmong([Int128], hasNull: Bool)
-    case isLike(WildcardPattern, NearMiss)
+    case isLike(TextPattern)
 
-    /// - Parameter scratch: memory for the value's text, if it is needed.
-    func truth(of value: borrowing RowValue, _ scratch: inout ComparisonScratch) -> Truth {
+    /// Nil for a near match.
+    fileprivate func truth(of value: borrowing RowValue, _ scratch: inout ComparisonScratch) -> Truth? {
         if value.isNull {
             switch self {
             case .isNull: return .yes
@@ -37,18 +46,19 @@ enum ValueTest: Sendable {
         case .isUnknown: return .unknown
         case .comparison(let comparison, let other):
             guard let order = other.order(of: value, &scratch, isEquality: !comparison.isOrder) else { return .unknown }
-            return comparison.holds(order) ? .yes : .no
+            return order.isSubset(of: comparison.orders) ? .yes : order.isDisjoint(with: comparison.orders) ? .no : nil
         case .isIn(let others, let hasNull):
-            for other in others where other.order(of: value, &scratch, isEquality: true) == 0 { return .yes }
-            return hasNull ? .unknown : .no
+            var isNear = false
+            for other in others {
+                guard let order = other.order(of: value, &scratch, isEquality: true), order.contains(.equal) else { continue }
+                if order == .equal { return .yes }
+                isNear = true
+            }
+            return isNear ? nil : hasNull ? .unknown : .no
         case .isAmong(let others, let hasNull):
             guard let integer = value.wholeNumber else { return .unknown }
             return others.sortedContains(integer) ? .yes : hasNull ? .unknown : .no
-        case .isLike(let pattern, let nearMiss):
-            let text = scratch.text(of: value)
-            if pattern.matches(text) { return .yes }
-            if nearMiss.isOpen, pattern.matches(text, ignoringCase: true) { nearMiss.take(text) }
-            return .no
+        case .isLike(let pattern): return pattern.matches(scratch.text(of: value)).map { $0 ? .yes : .no }
         }
     }
 }
@@ -61,11 +71,11 @@ extension ValueTest {
     private func truth(of signed: Int128, or unsigned: Int128) -> Truth? {
         switch self {
         case .comparison(let comparison, .integer(let other)):
-            let holds = [signed, unsigned].map { comparison.holds($0 == other ? 0 : $0 < other ? -1 : 1) }
+            let holds = [signed, unsigned].map { comparison.orders.contains($0 == other ? .equal : $0 < other ? .less : .greater) }
             if holds[0] == holds[1] { return holds[0] ? .yes : .no }
             return comparison.isOrder ? .missing : comparison == .notEqual ? .no : .yes
         case .comparison(let comparison, .above(let floor)):
-            let holds = [signed, unsigned].map { comparison.holds($0 <= floor ? -1 : 1) }
+            let holds = [signed, unsigned].map { comparison.orders.contains($0 <= floor ? .less : .greater) }
             return holds[0] == holds[1] ? holds[0] ? .yes : .no : .missing
         case .isAmong(let others, let hasNull):
             return others.sortedContains(signed) || others.sortedContains(unsigned) ? .yes : hasNull ? .unknown : .no
@@ -76,15 +86,15 @@ extension ValueTest {
 }
 
 extension ConditionTest.Comparison {
-    /// Whether the comparison holds if the first side is smaller (negative), equal (0) or greater.
-    fileprivate func holds(_ order: Int) -> Bool {
+    /// The orders of the first side to the second in which the comparison holds.
+    fileprivate var orders: Order {
         switch self {
-        case .equal, .identical: order == 0
-        case .notEqual: order != 0
-        case .less: order < 0
-        case .lessOrEqual: order <= 0
-        case .greater: order > 0
-        case .greaterOrEqual: order >= 0
+        case .equal, .identical: .equal
+        case .notEqual: .different
+        case .less: .less
+        case .lessOrEqual: [.less, .equal]
+        case .greater: .greater
+        case .greaterOrEqual: [.greater, .equal]
         }
     }
 }
@@ -116,29 +126,13 @@ struct ComparisonScratch: ~Copyable {
 
     private var writer = ValueWriter()
     private var sink = ByteSink(capacity: 1 << 10)
+    /// The last one that a test has met. It matters only if the rest of the condition does not decide about the row.
+    var nearMatch: NearMatch?
 
     /// The text of a value that is not NULL, without quotes, or the bytes of a binary value. It is valid until the next call.
     mutating func text(of value: borrowing RowValue) -> UnsafeRawBufferPointer {
         sink.removeAll(keeping: Self.keptBytes)
         _ = writer.write(plain: value, into: &sink)
         return sink.unsafeBytes
-    }
-}
-
-/// The first text in a row that differs from the text of a condition only by letter case or by spaces at its end.
-final class NearMiss: Sendable {
-    private static let maxBytes = 100
-
-    private let isMet = Atomic<Bool>(false)
-    private let text = Mutex<String?>(nil)
-
-    /// Whether no such text was found yet.
-    var isOpen: Bool { !isMet.load(ordering: .relaxed) }
-    var found: String? { text.withLock { $0 } }
-
-    func take(_ bytes: UnsafeRawBufferPointer) {
-        guard !isMet.exchange(true, ordering: .relaxed) else { return }
-        let found = String(decoding: bytes.prefix(Self.maxBytes), as: UTF8.self)
-        text.withLock { $0 = found }
     }
 }

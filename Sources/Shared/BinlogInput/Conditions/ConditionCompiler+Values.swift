@@ -117,12 +117,12 @@ extension ConditionCompiler {
     // MARK: - Text
 
     private func text(_ value: ConditionValue, _ column: Column) throws(RowCondition.ParseError) -> ComparedText {
-        if let text = value.text { return ComparedText(Array(text.utf8), condition.nearMiss) }
+        if let text = value.text { return ComparedText(Array(text.utf8), column.collation(for: value)) }
         let charset = column.column.charset
         guard [.utf8mb4, .utf8mb3, .ascii, .unknown].contains(charset) else {
             throw error(at: value.place, "`\(column.name)` of \(tableName) is text in \(charset.name); compare it with text")
         }
-        return ComparedText(value.bytes ?? [], condition.nearMiss)
+        return ComparedText(value.bytes ?? [], column.collation(for: value))
     }
 
     /// A UUID or an internet address, as the server prints it.
@@ -138,7 +138,7 @@ extension ConditionCompiler {
                 shown += (shown.isEmpty ? "" : "-") + rest.prefix(length)
                 rest = rest.dropFirst(length)
             }
-            return ComparedText(Array(shown.utf8), condition.nearMiss)
+            return ComparedText(Array(shown.utf8), .exact)
         }
         // As text, 10.0.0.9 comes after 10.0.0.10.
         guard !comparison.isOrder else { throw error(at: value.place, "addresses can only be compared with =, != and IN") }
@@ -148,7 +148,7 @@ extension ConditionCompiler {
         guard inet_pton(family, text, &bytes) == 1, inet_ntop(family, &bytes, &shown, socklen_t(INET6_ADDRSTRLEN)) != nil else {
             throw refusal(value, column)
         }
-        return ComparedText(shown.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, condition.nearMiss)
+        return ComparedText(shown.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, .exact)
     }
 
     /// Notes a value that an ENUM does not have. An older or a newer definition of the table may have it.

@@ -8,8 +8,6 @@ struct ConditionCompiler {
     let map: TableMapEvent
     /// For each column of the condition, the index of the table's column.
     let indices: [Int]
-    /// Notes for the user about how columns are compared.
-    private(set) var notes: [String] = []
     /// Possible reasons why no row matches.
     var hints: [String] = []
 
@@ -22,6 +20,16 @@ struct ConditionCompiler {
 
         /// Whether the value has a character that the column's labels, which are from a schema, show as `?`.
         func masks(_ value: ConditionValue) -> Bool { column.hasMaskedLabels && value.text?.isBeyondBMP == true }
+
+        /// How its values are compared with a value as text.
+        func collation(for value: ConditionValue) -> Collation {
+            // Without a charset, the column may be binary, and bytes in the condition say so.
+            if value.isBinary || column.collation == nil && value.bytes != nil { return .exact }
+            switch kind {
+            case .text, .compressed(_, isText: true), .enumeration, .set: return Collation(of: column)
+            default: return .exact
+            }
+        }
     }
 
     init(_ condition: RowCondition, _ map: TableMapEvent, indices: [Int]) {
@@ -33,7 +41,8 @@ struct ConditionCompiler {
     mutating func compile() throws(RowCondition.ParseError) -> LogicalExpression<ColumnTest> {
         let expression = condition.expression
         return try expression.map { (test) throws(RowCondition.ParseError) in
-            ColumnTest(column: indices[test.column], test: try self.test(test))
+            ColumnTest(
+                column: indices[test.column], name: "`\(condition.columns[test.column].name)` of \(tableName)", test: try self.test(test))
         }
     }
 
@@ -49,7 +58,6 @@ struct ConditionCompiler {
         case .comparison(.identical, let value) where value.isNull: return .isNull
         case .comparison(_, let value) where value.isNull: return .isUnknown
         case .comparison(let comparison, let value):
-            if comparison.isOrder { noteOrder(of: column) }
             let other = try self.value(value, comparison, column)
             if case .text = other { noteName(value) }
             return .comparison(comparison, other)
@@ -84,7 +92,7 @@ struct ConditionCompiler {
         default: isBinary = false
         }
         guard let text = value.text else { throw error(at: value.place, "LIKE requires a string") }
-        return .isLike(WildcardPattern(text, .like(escape: escape), isBinary: isBinary, knowsCase: true), condition.nearMiss)
+        return .isLike(TextPattern(text, escape: escape, isBinary: isBinary, column.collation(for: value)))
     }
 
     // MARK: - Notes
@@ -99,26 +107,5 @@ struct ConditionCompiler {
             map.columns.contains(where: { $0.name?.lowercased() == name })
         else { return }
         hints.append("'\(text)' was treated as a string, although \(tableName) has a column of this name: two columns cannot be compared")
-    }
-
-    /// Notes that text is ordered differently than on the server.
-    private mutating func noteOrder(of column: Column) {
-        switch column.kind {
-        case .text, .compressed(_, isText: true), .enumeration, .set: break
-        default: return
-        }
-        guard let collation = column.column.collation, !Self.isBinary(collation) else { return }
-        notes.append(
-            "`\(column.name)` of \(tableName) is ordered by character code, ignoring its collation, so 'Z' sorts before 'a'")
-    }
-
-    /// Whether a collation orders text by the code points of its characters. These are the collations of MySQL 9.7 whose names end in
-    /// `_bin`. MariaDB's collations without PAD SPACE have ids that are 1024 higher.
-    private static func isBinary(_ collation: UInt64) -> Bool {
-        switch collation {
-        case 43, 46, 47, 50, 53, 55, 58, 61...75, 77...91, 93, 96, 98, 249, 309: true
-        case 1025...2047: isBinary(collation - 1024)
-        default: false
-        }
     }
 }

@@ -125,6 +125,10 @@ extension ConditionParser {
         // An empty value is the empty text, as in `v=`. In a longer condition it is more likely that something was forgotten.
         let isAlone = place == .comparison && columns.count == 1 && openGroups == 0 && at == source.count
         guard !text.isEmpty || isAlone else { throw error(at: start, "a value is missing here; use '' for an empty string") }
+        // The shell may have removed the quotes of BINARY 'a'. The word would silently become a part of the value.
+        if text.hasPrefix("BINARY ") {
+            throw error(at: start, "quote the string after BINARY, or the whole value if it starts with this word")
+        }
         if text.utf8.contains(UInt8(ascii: "(")), text.prefixMatch(of: /[A-Za-z_]+\(\s*['"]/) != nil {
             throw error(at: start, "functions are not supported; quote a string that looks like a function call")
         }
@@ -144,7 +148,7 @@ extension ConditionParser {
         return place != .list && joins(at: at)
     }
 
-    /// Reads a value in quotes: `'…'`, `"…"`, `x'…'`, `b'…'`, `N'…'`, `_utf8mb4'…'`, `DATE '…'`; nil if none is next.
+    /// Reads a value in quotes: `'…'`, `"…"`, `x'…'`, `b'…'`, `N'…'`, `_utf8mb4'…'`, `DATE '…'`, `BINARY '…'`; nil if none is next.
     private mutating func quotedValue() throws(RowCondition.ParseError) -> ConditionValue? {
         let start = at
         guard let first = byte() else { return nil }
@@ -174,12 +178,12 @@ extension ConditionParser {
         guard isASCII || [.utf8mb4, .utf8mb3, .binary].contains(charset) else {
             throw error(at: start, "text is always compared in UTF-8; omit \(word)")
         }
-        return ConditionValue(content: value.content, place: start)
+        return ConditionValue(content: value.content, place: start, isBinary: token.isWord("binary"))
     }
 
-    /// The character set of the text after `_utf8mb4` and similar words, and after DATE, TIME and TIMESTAMP; nil for other words.
+    /// The character set of the text after `_utf8mb4` and similar words, and after DATE, TIME, TIMESTAMP and BINARY; nil for other words.
     private static func introduced(by word: String) -> Charset? {
-        if ["date", "time", "timestamp"].contains(word.lowercased()) { return .utf8mb4 }
+        if ["date", "time", "timestamp", "binary"].contains(word.lowercased()) { return .utf8mb4 }
         return word.hasPrefix("_") ? Charset(name: word.dropFirst()) : nil
     }
 

@@ -320,7 +320,7 @@ struct ConditionParser {
     private func unexpected() -> RowCondition.ParseError {
         let place = token(at: at)?.start ?? at
         if token(at: at)?.isWord("collate") == true {
-            return error(at: place, "COLLATE is not supported: text is always compared exactly")
+            return error(at: place, "COLLATE is not supported; to compare exact characters, write BINARY before the string")
         }
         return error(at: place, "expected AND or OR after the previous comparison")
     }

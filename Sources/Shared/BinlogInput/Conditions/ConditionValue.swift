@@ -13,6 +13,8 @@ struct ConditionValue: Sendable {
     let content: Content
     /// The offset in the condition.
     let place: Int
+    /// Whether `BINARY` stands before it, so that no collation counts.
+    var isBinary: Bool = false
 
     var isNull: Bool { if case .null = content { true } else { false } }
 

@@ -3,8 +3,8 @@ enum Truth: Sendable {
     case no, yes
     /// SQL's UNKNOWN: a comparison with NULL.
     case unknown
-    /// The row image does not hold the column (binlog_row_image is not FULL), or only a part of its value. Unlike UNKNOWN, it stays unknown
-    /// after `IS TRUE` and similar tests.
+    /// The row image does not hold the column (binlog_row_image is not FULL), or only a part of its value; or the value is a
+    /// ``NearMatch``. Unlike UNKNOWN, it stays unknown after `IS TRUE` and similar tests.
     case missing
 
     func and(_ other: Truth) -> Truth {

@@ -14,7 +14,6 @@ package struct RowCondition: Sendable {
     let columns: [ConditionColumn]
     /// Possible reasons why no row matches.
     let hints: [String]
-    let nearMiss: NearMiss
     /// Whether it is a `--changed`. Then ``text`` names the only column, and ``expression`` is not used.
     package private(set) var isChange = false
     /// Whether it is a `--became`: it must hold after an UPDATE, and not before it.
@@ -33,7 +32,6 @@ package struct RowCondition: Sendable {
         expression = try parser.condition()
         columns = parser.columns
         hints = parser.hints
-        nearMiss = NearMiss()
         self.text = text
     }
 
