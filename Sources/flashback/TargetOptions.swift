@@ -168,10 +168,10 @@ struct TargetOptions: ParsableArguments {
             [
                 "--conflicts": conflicts != nil, "--part-rows": partRows != nil, "--replica": !replica.isEmpty,
                 "--trust-values": trustValues,
-                "--column": !column.isEmpty, "--exclude-column": !excludeColumn.isEmpty, "--exclude-rest": excludeRest,
+                "--column": !column.isEmpty, "--exclude-column": !excludeColumn.isEmpty,
                 "--triggers": triggers != nil, "--on-conflict": onConflict != nil,
             ])
-        found += only(for: "--repair", repair != nil, ["--whole-rows": wholeRows])
+        found += only(for: "--repair", repair != nil, ["--whole-rows": wholeRows, "--exclude-rest": excludeRest])
         found += only(for: "--verify", mode == .verifyUndone, ["--undone": undone])
         found += only(for: "--apply", apply != nil, ["--rewind": rewind])
         return found

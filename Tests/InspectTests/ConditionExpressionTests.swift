@@ -30,7 +30,7 @@ extension ConditionTests {
             ("r.numbers", "i8 IN (127, NULL)", [2]), ("r.numbers", "n2 IN (-0.010, 1234.5, '12345678.9')", [1, 2]),
             ("r.numbers", "i8 LIKE '12_'", [2]), ("r.numbers", "n2 like %.90", [1]), ("r.times", "dt0 LIKE '2026-11-21%'", [1]),
             ("r.strings", "c10 LIKE 't_n'", [1]), ("r.strings", "u3 LIKE 'na_ve'", [1]), ("r.strings", "gb LIKE '漢_'", [1]),
-            ("r.strings", "c10 LIKE 'T%'", []), ("r.strings", "v10 LIKE v% AND v10 NOT LIKE '%e'", [4]),
+            ("r.strings", "c10 LIKE 'T%'", [1]), ("r.strings", "v10 LIKE v% AND v10 NOT LIKE '%e'", [4]),
             ("r.strings", "c255 LIKE '%|_%' ESCAPE '|'", []), ("r.strings", "c255 LIKE '%\\\\\\\\%'", [1]),
             ("r.strings", "c10 IN (ten, 'x')", [1]),
             ("r.strings", "e in ('it''s', nothing)", [2]),

@@ -65,13 +65,14 @@ import Testing
     func temporals(condition: String, expected: [Int]) throws { #expect(try ids("r.times", [condition]) == expected) }
 
     @Test(
-        "text is compared in UTF-8 whatever its charset, by code points, and never as a number",
+        "text is compared in UTF-8 whatever its charset, by its collation, and never as a number",
         arguments: [
             ("l1='¡Grüße€!'", [1]), ("gb=漢字", [1]), ("u2='ucs漢'", [1]), ("u16=😀a", [1]), ("u16l=😀b", [1]), ("u32=😀c", [1]), ("sj=日本", [1]),
-            ("eu=한국", [1]), ("k8=Привет", [1]), ("k8>Приве", [1]), ("k8 < 'Привеу'", [1, 2, 4]), ("g18=漢😀", [1]), ("u3=naïve", [1]),
+            ("eu=한국", [1]), ("k8=Привет", [1]), ("k8>BINARY 'Приве'", [1]), ("k8 < BINARY 'Привеу'", [1, 2, 4]), ("g18=漢😀", [1]),
+            ("u3=naïve", [1]),
             ("c255='it''s \"quoted\" \\ back'", [1]), ("c255=it's \"quoted\" \\ back", [1]),
             ("tx='line\nline\ttab\rcr\0nul\u{1a}sub'", [1]),
-            ("c10=0123456789", [4]), ("c10=123456789", []), ("c10=0123456789.0", []), ("c10<9", [2, 4]), ("c10>1", [1]), ("t=TINY", []),
+            ("c10=0123456789", [4]), ("c10=123456789", []), ("c10=0123456789.0", []), ("c10<9", [2, 4]), ("c10>1", [1]), ("t=TINY", [1]),
             ("e='it''s'", [2]), ("el=ä", [1]), ("s='x,y'", [1]), ("c10=''", [2]),
         ])
     func texts(condition: String, expected: [Int]) throws { #expect(try ids("r.strings", [condition]) == expected) }

@@ -130,11 +130,10 @@ import Testing
     }
 
     @Test(
-        "there is a message if text is compared in another way than by the server, or if nothing is found",
+        "there is a message if nothing is found",
         arguments: [
-            ("t=TINY", ["no row matches --where", "a row with 'tiny' differs only by letter case"]),
-            ("t LIKE 'TIN_' OR id=1", ["a row with 'tiny' differs only by letter case"]),
-            ("v10>a", ["ordered by character code"]), ("bin2>a", []), ("id=1", []), ("id=99", ["no row matches --where"]),
+            ("t=TINY", []), ("t=BINARY 'TINY'", ["no row matches --where"]), ("bin2>a", []), ("id=1", []),
+            ("id=99", ["no row matches --where"]),
             ("t=NULL", ["no row matches --where", "use IS NULL"]), ("v300='a\\tb'", ["no row matches --where", "stand for a tab"]),
             ("v10=t", ["no row matches --where", "r.strings has a column of this name"]),
         ])
@@ -146,6 +145,15 @@ import Testing
         #expect(told.error == nil)
         #expect(told.lines.count == expected.count, "\(told.lines)")
         for (line, part) in zip(told.lines, expected) { #expect(line.contains(part)) }
+    }
+
+    @Test("a near match stops the output, and its value is not shown if values are masked", arguments: [false, true])
+    func nearMatch(hidesValues: Bool) throws {
+        var options = InspectOptions(print: PrintOptions(format: .json))
+        options.print.rows = RowFilter(tables: [TablePattern("strings")], conditions: [try RowCondition(parsing: "asc1=ASCII")])
+        options.print.rows.hidesValues = hidesValues
+        let error = try #require(try Inspected([Corpus.path("rows-mysql-9.7.4-full.000001")], options).error)
+        #expect(error.code == .usage && error.reason.contains("BINARY") && error.reason.contains("'ascii'") != hidesValues, "\(error)")
     }
 
     @Test("a condition without a comparison is refused with a message", arguments: ["", "id", "= 3", " IS NULL", "  !=  "])

@@ -202,6 +202,7 @@ struct Printer: ~Copyable {
                 throw ToolError(
                     error.code == .unsupported ? .failure : .damaged, file: file.path, offset: place?.offset, error.reason)
             }
+            if matcher.hasNearMatch { try options.rows.sightings.checkNearMatch(of: options.rows) }
             place?.offset += UInt64(cursor.event.byteCount)
             if isEnough { return }
         }

@@ -56,7 +56,8 @@ extension BinlogScript {
         _ id: UInt8, _ name: String, _ columns: [ScriptColumn], isFull: Bool = true, isNullable: Bool = false, hasKey: Bool = true
     ) {
         func field(_ type: UInt8, _ body: [UInt8]) -> [UInt8] { body.isEmpty ? [] : [type, UInt8(body.count)] + body }
-        let texts = columns.filter { $0.type == .varchar }.compactMap(\.collation)
+        // A length-encoded integer above 250 has three bytes.
+        let texts = columns.filter { $0.type == .varchar }.compactMap(\.collation).flatMap { $0 > 250 ? [0xfc, $0, 0] : [$0] }
         let enumerations = columns.filter { !$0.labels.isEmpty }
         // No number is unsigned.
         var optional = field(1, columns.contains { $0.type == .tiny } ? [0] : []) + field(3, texts)

@@ -106,6 +106,7 @@ extension UndoEngine {
             guard verdict.outcome != .reversible else { throw error }
             verdict.warn("not all rows could be checked: there may be more changes that cannot be undone")
         }
+        try rows.sightings.checkNearMatch(of: rows)
         findings.report(
             to: &verdict, after: preflight.planner.runs?.undoneUnitCount ?? 0,
             selectedBy: rows.conditions.isEmpty ? nil : rows.conditionOptions)

@@ -44,7 +44,7 @@ package final class FilterMatches: Sendable {
         var hasWantedTable = false
         /// Whether a table has all columns of the conditions, or may have them.
         var hasComparableTable = false
-        var notes: [String] = []
+        var nearMatch: NearMatch?
         var hints: [String] = []
         /// Why tables cannot be compared with the conditions.
         var refusals: [String] = []
@@ -62,7 +62,7 @@ package final class FilterMatches: Sendable {
     // MARK: - What is found
 
     func noteMatch() { if !hasMatch.load(ordering: .relaxed) { hasMatch.store(true, ordering: .relaxed) } }
-    func noteMissingValue() { if !hasMissingValue.load(ordering: .relaxed) { hasMissingValue.store(true, ordering: .relaxed) } }
+    private func noteMissingValue() { if !hasMissingValue.load(ordering: .relaxed) { hasMissingValue.store(true, ordering: .relaxed) } }
     /// Notes the database of a statement that is selected.
     func noteStatement() { if !hasStatement.load(ordering: .relaxed) { hasStatement.store(true, ordering: .relaxed) } }
     /// Notes a change of a kind that `--type` names.
@@ -96,10 +96,15 @@ package final class FilterMatches: Sendable {
         seen.withLock { if !$0.refusals.contains(refusal), $0.refusals.count < Self.maxListed { $0.refusals.append(refusal) } }
     }
 
-    func take(notes: [String], hints: [String]) {
-        guard !notes.isEmpty || !hints.isEmpty else { return }
+    /// Notes a row for which a condition has no result. The near match is the cause, if there is one.
+    func noteUndecided(_ nearMatch: NearMatch?) {
+        guard let nearMatch else { return noteMissingValue() }
+        seen.withLock { $0.nearMatch = $0.nearMatch ?? nearMatch }
+    }
+
+    func take(hints: [String]) {
+        guard !hints.isEmpty else { return }
         seen.withLock { seen in
-            for note in notes where !seen.notes.contains(note) && seen.notes.count < Self.maxListed { seen.notes.append(note) }
             for hint in hints where !seen.hints.contains(hint) && seen.hints.count < Self.maxListed { seen.hints.append(hint) }
         }
     }
@@ -183,7 +188,7 @@ package final class FilterMatches: Sendable {
         return nil
     }
 
-    /// Notes for the user after everything was read: names that match nothing, and rows that nearly match the conditions.
+    /// Notes for the user after everything was read: names that match nothing.
     ///
     /// - Parameter tableOption: the option with the names of tables.
     package func notes(on filter: RowFilter, tableOption: String = "--table") -> [String] {
@@ -213,19 +218,18 @@ package final class FilterMatches: Sendable {
                     "\(name.quoted) did not always have the columns used in \(filter.conditionOptions), so its changes from that time "
                         + "are skipped; its columns were \(Self.list(columns, ""))")
             }
-            notes += seen.notes + seen.refusals.map { "--where skips a table: \($0)" }
+            notes += seen.refusals.map { "--where skips a table: \($0)" }
             guard seen.hasComparableTable, !hasMatch.load(ordering: .relaxed) else { return }
             notes.append("no row matches \(filter.conditionOptions)")
             notes += seen.hints + filter.conditions.flatMap(\.hints)
         }
-        for condition in filter.conditions where !filter.hidesValues {
-            guard let found = condition.nearMiss.found else { continue }
-            notes.append(
-                "--where \"\(condition.text)\" compares text exactly: a row with '\(found)' differs only by letter case or trailing "
-                    + "spaces"
-            )
-        }
         return Self.unique(notes)
+    }
+
+    /// - Throws: `usage` if a row was met that matches the conditions in some collations, and not in others.
+    package func checkNearMatch(of filter: RowFilter) throws(ToolError) {
+        guard let found = seen.withLock({ $0.nearMatch }) else { return }
+        throw ToolError(.usage, file: filter.conditionOptions, found.reason(hidingValue: filter.hidesValues))
     }
 
     /// Whether rows could not be compared, because their images do not have a column, or because the sign of a number is not known.

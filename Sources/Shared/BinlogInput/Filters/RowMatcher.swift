@@ -3,6 +3,8 @@ import Common
 /// Finds the rows that `--where` selects. Each thread has its own.
 package struct RowMatcher: ~Copyable {
     private var scratch = ComparisonScratch()
+    /// Whether it has met a row for which ``FilterMatches/checkNearMatch(of:)`` throws.
+    package private(set) var hasNearMatch: Bool = false
 
     package init() {}
 
@@ -19,7 +21,7 @@ package struct RowMatcher: ~Copyable {
             condition.sightings.noteMatch()
             return true
         }
-        if after == .missing || before == .missing { condition.sightings.noteMissingValue() }
+        if after == .missing || before == .missing { noteUndecided(condition) }
         return false
     }
 
@@ -38,9 +40,14 @@ package struct RowMatcher: ~Copyable {
         if after == .yes || before == .yes {
             condition.sightings.noteMatch()
         } else if after == .missing || before == .missing {
-            condition.sightings.noteMissingValue()
+            noteUndecided(condition)
         }
         return (before == .yes, after == .yes)
+    }
+
+    private mutating func noteUndecided(_ condition: TableCondition) {
+        if scratch.nearMatch != nil { hasNearMatch = true }
+        condition.sightings.noteUndecided(scratch.nearMatch.take())
     }
 
     private mutating func becomesTrue(_ expression: LogicalExpression<ColumnTest>, _ rows: borrowing RowReader, _ condition: TableCondition)
@@ -49,7 +56,7 @@ package struct RowMatcher: ~Copyable {
         guard rows.event.hasBefore, rows.event.hasAfter else { return false }
         let after = truth(of: expression, rows, isAfter: true)
         let before = after == .yes ? truth(of: expression, rows, isAfter: false) : .no
-        if after == .missing || before == .missing { condition.sightings.noteMissingValue() }
+        if after == .missing || before == .missing { noteUndecided(condition) }
         return after == .yes && before != .yes && before != .missing
     }
 
@@ -58,9 +65,9 @@ package struct RowMatcher: ~Copyable {
     ) -> Truth {
         switch expression {
         case .test(let test):
-            if isAfter, let place = rows.afterPlace(of: test.column) { return test.test.truth(of: rows.after(place), &scratch) }
+            if isAfter, let place = rows.afterPlace(of: test.column) { return test.truth(of: rows.after(place), &scratch) }
             guard let place = rows.beforePlace(of: test.column) else { return .missing }
-            return test.test.truth(of: rows.before(place), &scratch)
+            return test.truth(of: rows.before(place), &scratch)
         case .not(let part): return truth(of: part, rows, isAfter: isAfter).not
         case .has(let part, let wanted): return truth(of: part, rows, isAfter: isAfter).is(wanted)
         case .all(let parts):

@@ -68,7 +68,7 @@ extension RowFilter {
             var compiler = ConditionCompiler(condition, map, indices: indices)
             let expression = try compiler.compile()
             if condition.isOutcome { outcomes.append(expression) } else { expressions.append(expression) }
-            sightings.take(notes: compiler.notes, hints: compiler.hints)
+            sightings.take(hints: compiler.hints)
             columns += zip(indices, condition.columns).map { ($0, $1.name) }
         }
         return .matching(TableCondition(expressions, columns: columns, changed: changed, outcomes: outcomes, compared: compared, sightings))

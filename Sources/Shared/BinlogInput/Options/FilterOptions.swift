@@ -93,8 +93,8 @@ package struct FilterOptions: ParsableArguments {
                 For example: status='done' AND id>5. AND, OR, XOR, NOT, parentheses, =, !=, <=>, <, <=, >, >=, BETWEEN, IN, LIKE and IS \
                 [NOT] NULL, TRUE or FALSE work as in MySQL. An unquoted value ends before the next AND, OR or XOR; quote a value that \
                 contains one of these words. Specify a column by name (id or orders.id, case-insensitive) or by number (@1). Text is \
-                compared exactly and case-sensitively, regardless of its collation; a message on stderr reports rows that differ only by \
-                letter case. Numbers are compared exactly; a FLOAT or DOUBLE is compared with the nearest value of its type. TIMESTAMP \
+                compared by the column's collation. If that is not possible for a row, the command stops; name = BINARY 'a' compares exact \
+                characters. Numbers are compared exactly; a FLOAT or DOUBLE is compared with the nearest value of its type. TIMESTAMP \
                 is in UTC. ENUM and SET are compared by their labels, and binary columns by their bytes (0x2a, x'2a').
                 """,
             valueName: "condition"))
