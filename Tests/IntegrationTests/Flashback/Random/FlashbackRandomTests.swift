@@ -10,7 +10,8 @@ extension IntegrationTests {
             _ = try folder.write((0..<12).map { "\($0 * 2)\n" }.joined(), to: "numbers")
             // Without the older releases of MySQL, MariaDB's sixth seed is the first that --whole-rows undoes.
             let run = RandomRun(
-                filter: "RandomFlashback", casesPerSeed: 1, ordinarySeeds: { $0 == .mariadb ? 6 : 4 }, variesLetterCase: true)
+                filter: "RandomFlashback/random", casesPerSeed: 1, ordinarySeeds: { $0 == .mariadb ? 6 : 4 },
+                variesLetterCase: true)
             let tallies = try await run.run { (seed, site, tally: inout RandomTally) in
                 let test = RandomCase(seed: seed, on: site.server.tested, data: folder.path("numbers"))
                 if RandomRun.isOfOneSeed { print(test.script) }
@@ -24,6 +25,35 @@ extension IntegrationTests {
             }
             guard RandomRun.isBroad else { return }
             #expect(tallies.total.exactCount(.sql) > 0 && tallies.total.refusedCount(.binlog) > 0)
+        }
+
+        @Test("an undo after later writes gives the model's rows, or stops at an obstacle with nothing wrong")
+        func busy() async throws {
+            // One of the two releases logs cascades.
+            let run = RandomRun(
+                filter: "RandomFlashback/busy", casesPerSeed: 1, ordinarySeeds: { [.v84, .newest].contains($0.release) ? 10 : 0 },
+                variesLetterCase: false)
+            let tallies = try await run.run { (seed, site, tally: inout BusyTally) in
+                let test = BusyCase(seed: seed, on: site.server.tested)
+                var failures: [String] = []
+                for form in BusyForm.allCases {
+                    do {
+                        try await site.server.dropping(test.drop) {
+                            if let ending = try await BusyCaseRun(test, as: form, on: site.server).run() { tally.record(ending, of: form) }
+                        }
+                    } catch { failures.append("\(error)") }
+                }
+                guard failures.isEmpty else { throw WrongResult(description: failures.joined(separator: "\n")) }
+            }
+            guard RandomRun.isUsual else { return }
+            for tally in RandomRun.isBroad ? Array(tallies.values) : [tallies.total] {
+                for form in BusyForm.allCases {
+                    #expect(tally.count(.exact(afterLaterWrites: true), of: form) > 0, "\(form.rawValue)")
+                    #expect(tally.count(.stopped(.conflict), of: form) > 0, "\(form.rawValue)")
+                }
+            }
+            guard RandomRun.isBroad else { return }
+            for obstacle in BusyObstacle.allCases { #expect(tallies.total.count(.stopped(obstacle), of: .sql) > 0, "\(obstacle.rawValue)") }
         }
     }
 }

@@ -13,6 +13,9 @@ struct RandomCase {
     private let settings: [String]
     private let hasInvisibleKeys: Bool
 
+    /// Whether MySQL logs that tables have foreign keys, but not what these do. The keys of such a case are all RESTRICT.
+    var hasKeysUnknownToBinlog: Bool { server.release?.logsCascades == false && schema.tables.contains(where: \.hasForeignKey) }
+
     var database: String { "Fb-\(seed)" }
 
     /// - Parameter data: a file with an integer on each line.

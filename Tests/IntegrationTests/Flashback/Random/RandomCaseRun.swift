@@ -40,21 +40,29 @@ struct RandomCaseRun {
             guard try await flashback(.apply, ["--yes", "--whole-rows", "--repair", server.url, binlog], into: &tally) else { return tally }
             try await expect(before, from: try await apply(try folder.write("", to: "nothing.sql")), "undone by --whole-rows")
             tally.noteExact(.apply)
-        } else if try await write(test.way, from: binlog, to: "undo.sql", into: &tally) {
-            let warnings = test.way.hasSchema ? [] : test.hazards.intersection(RandomHazard.warned)
-            let script = try String(contentsOfFile: folder.path("undo.sql"), encoding: .utf8)
-            for warning in warnings {
-                guard script.prefix(1000).contains(warning.rawValue) else {
-                    throw WrongResult(description: "the head of the SQL does not warn: \(warning.rawValue)")
-                }
-                tally.noteWarned(warning)
-            }
-            if warnings.isEmpty, !test.hazards.contains(.history) {
-                try await expect(before, from: try await apply(folder.path("undo.sql")), "undone by \(test.way.rawValue)")
-                tally.noteExact(test.way)
-            }
+        } else if try await write(test.way, from: binlog, to: "undo.sql", into: &tally), !test.hazards.contains(.history) {
+            try await runSQL(from: binlog, before: before, after: after, into: &tally)
         }
         return tally
+    }
+
+    /// Runs the SQL output. It must restore the rows, or stop at a hazard of the case before it changes one.
+    private func runSQL(from binlog: String, before: [String], after: [String], into tally: inout RandomTally) async throws {
+        let result = try await attempt(folder.path("undo.sql"))
+        if result.status == .code(0) {
+            try await expect(before, from: Self.rows(in: result), "undone by \(test.way.rawValue)")
+            return tally.noteExact(test.way)
+        }
+        guard let hazard = RandomHazard(stop: result.errors), test.hazards.contains(hazard) else {
+            throw WrongResult(description: "\(test.way.rawValue) stops for a reason that the case does not have: \(result.errors)")
+        }
+        try await expect(after, from: try await apply(try folder.write("", to: "nothing.sql")), "after a stop of \(test.way.rawValue)")
+        tally.noteRefused(test.way, hazard)
+        // Plain statements are the way on for a table without transactions.
+        guard hazard == .engine, test.way.hasSchema || test.hazards.isDisjoint(with: [.trigger, .generated]),
+            try await write(test.way, from: binlog, to: "plain.sql", adding: ["--plain"], into: &tally)
+        else { return }
+        try await expect(before, from: try await apply(folder.path("plain.sql")), "undone by --plain")
     }
 
     // MARK: - On the server
@@ -87,13 +95,22 @@ struct RandomCaseRun {
 
     /// Applies a script, and shows what is in the tables then.
     private func apply(_ script: String) async throws -> [String] {
+        let result = try await attempt(script)
+        guard result.status == .code(0) else { throw WrongResult(description: "\(script) is refused by the server: \(result.errors)") }
+        return Self.rows(in: result)
+    }
+
+    private func attempt(_ script: String) async throws -> CommandResult {
         let file = try FileHandle(forWritingTo: URL(filePath: script))
         try file.seekToEnd()
-        try file.write(contentsOf: Data("\n\(test.dump)\n".utf8))
+        try file.write(contentsOf: Data("\nSELECT '\(RandomCase.Part.after.rawValue)';\n\(test.dump)\n".utf8))
         try file.close()
-        let result = try await server.output(of: script, options: ["--binary-mode"] + Self.hostileSession)
-        guard result.status == .code(0) else { throw WrongResult(description: "\(script) is refused by the server: \(result.errors)") }
-        return result.text.split(separator: "\n").map(String.init).sorted()
+        return try await server.output(of: script, options: ["--binary-mode"] + Self.hostileSession)
+    }
+
+    /// The dump that follows the script's own output.
+    private static func rows(in result: CommandResult) -> [String] {
+        result.text.split(separator: "\n").drop { $0 != RandomCase.Part.after.rawValue }.dropFirst().map(String.init).sorted()
     }
 
     private func expect(_ expected: [String], from found: [String], _ what: String) async throws {
@@ -108,9 +125,11 @@ struct RandomCaseRun {
 
     /// Writes the output that undoes a binlog; returns false if it is refused.
     private func write(
-        _ way: RandomTally.Way, from binlog: String, to name: String, into tally: inout RandomTally
+        _ way: RandomTally.Way, from binlog: String, to name: String, adding extra: [String] = [], into tally: inout RandomTally
     ) async throws -> Bool {
-        let options = way.hasSchema ? ["--schema", server.url] : ["--output", way == .sql ? "sql" : "binlog"]
+        var options = extra + (way.hasSchema ? ["--schema", server.url] : ["--output", way == .sql ? "sql" : "binlog"])
+        // Binlog output cannot see that the keys of the case do not cascade. ``BusyCase`` tests that refusal.
+        if [.binlog, .redone].contains(way), test.hasKeysUnknownToBinlog { options.append("--ignore-cascades") }
         return try await flashback(way, options + ["-o", folder.path(name), binlog], into: &tally)
     }
 

@@ -9,19 +9,26 @@ enum RandomHazard: String, CaseIterable {
     case names = " requires the column names of "
     /// A foreign key may have changed rows that are not in the binlog.
     case cascade = "a foreign key may have cascaded to that table"
-    /// SQL fires triggers again. Without a schema it has a warning, and is not refused.
+    /// SQL fires triggers again. Without a schema, the script stops.
     case trigger = "fire again, although the binlog already contains their effects"
-    /// Without a schema, SQL names generated columns, which MySQL refuses: it has a warning, and is not refused.
+    /// Without a schema, SQL names generated columns, which MySQL refuses: the script stops.
     case generated = "columns are generated"
 
     /// SQL cannot reach the old rows of MariaDB's versioned tables.
     case history = "SQL cannot change its history rows"
 
-    /// `--whole-rows` needs tables with transactions.
+    /// `--whole-rows` and the guards of SQL need tables with transactions.
     case engine = "uses the non-transactional storage engine"
 
-    /// Without a schema, the head of the SQL warns of these, and its result is not compared.
-    static let warned: Set<RandomHazard> = [.trigger, .generated]
+    /// The hazard that the error of a script names; nil if it names none of these.
+    init?(stop: String) {
+        let texts: [(Self, String)] = [
+            (.trigger, "A trigger would fire again"), (.generated, "has generated columns"), (.engine, "cannot roll back"),
+            (.cascade, "that the binlog lacks"),
+        ]
+        guard let (hazard, _) = texts.first(where: { stop.contains($0.1) }) else { return nil }
+        self = hazard
+    }
 
     /// The hazard that a refusal's reason names; nil if it names none of these.
     init?(reason: some StringProtocol) {

@@ -38,7 +38,7 @@ struct RandomSchema {
             guard tables[child].canRefer, !parents.isEmpty else { continue }
             let parent = random.pick(parents)
             // MariaDB's binlog does not show the changes of a table's foreign key to itself.
-            // That of MySQL before 9.6 shows none, so flashback without a schema can only warn.
+            // That of MySQL before 9.6 shows none. ``BusyCase`` has such cascades.
             let isHidden = server.release.map { !$0.logsCascades } ?? (parent == child)
             let actions = isHidden ? ["RESTRICT"] : ["RESTRICT", "CASCADE", "SET NULL", "NO ACTION"]
             let (onDelete, onUpdate) = (random.pick(actions), random.pick(parent == child ? ["RESTRICT", "NO ACTION"] : actions))

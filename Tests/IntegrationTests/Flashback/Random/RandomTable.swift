@@ -17,7 +17,7 @@ struct RandomTable {
     var canHaveInvisibleKey: Bool { partitions.isEmpty && !keys.contains { $0.hasPrefix("KEY ((") } }
     /// Whether MariaDB keeps a hidden column with the hash of a unique key.
     private var hasHashKey = false
-    private var hasForeignKey = false
+    private(set) var hasForeignKey = false
     private var refersToItself = false
     /// Whether MariaDB keeps the old versions of rows.
     private(set) var isVersioned = false

@@ -14,12 +14,10 @@ struct RandomTally: RandomRunTally {
     var changed = 0
     private var exact: [Way: Int] = [:]
     private var refused: [Way: [RandomHazard: Int]] = [:]
-    private var warned: [RandomHazard: Int] = [:]
 
     mutating func noteExact(_ way: Way) { exact[way, default: 0] += 1 }
     /// - Parameter hazard: of the first reason.
     mutating func noteRefused(_ way: Way, _ hazard: RandomHazard) { refused[way, default: [:]][hazard, default: 0] += 1 }
-    mutating func noteWarned(_ hazard: RandomHazard) { warned[hazard, default: 0] += 1 }
 
     func exactCount(_ way: Way) -> Int { exact[way] ?? 0 }
     func refusedCount(_ way: Way) -> Int { (refused[way] ?? [:]).values.reduce(0, +) }
@@ -28,7 +26,6 @@ struct RandomTally: RandomRunTally {
         tally.cases += other.cases
         tally.changed += other.changed
         tally.exact.merge(other.exact, uniquingKeysWith: +)
-        tally.warned.merge(other.warned, uniquingKeysWith: +)
         tally.refused.merge(other.refused) { $0.merging($1, uniquingKeysWith: +) }
     }
 
@@ -42,8 +39,6 @@ struct RandomTally: RandomRunTally {
             let refusals = reasons.isEmpty ? "" : ", refused: \(reasons.joined(separator: "; "))"
             lines.append("  \(way.rawValue): \(exactCount(way)) exactly\(refusals)")
         }
-        let warnings = warned.sorted { $0.key.rawValue < $1.key.rawValue }.map { "\($0.value) × \($0.key.rawValue)" }
-        if !warnings.isEmpty { lines.append("  sql, not applied, warned at its head: \(warnings.joined(separator: "; "))") }
         return lines.joined(separator: "\n")
     }
 }
