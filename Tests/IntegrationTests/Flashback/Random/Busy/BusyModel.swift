@@ -56,7 +56,13 @@ struct BusyModel {
 
     /// Whether children may have changed without a trace in the binlog.
     private func mayHaveCascaded(for form: BusyForm) -> Bool {
-        test.hidesCascades && reachesChildren(for: form) { $0.event == .delete }
+        // MariaDB maps the children at each UPDATE of a parent. Only a schema shows which columns they refer to.
+        if test.server == .mariadb, form != .repair, !test.hasSchema, test.foreignKey?.onUpdate ?? .restrict != .restrict,
+            mistakes.contains(where: { $0.row.table == .parent && $0.event == .update })
+        {
+            return true
+        }
+        return test.hidesCascades && reachesChildren(for: form) { $0.event == .delete }
     }
 
     /// Whether the undo's own statements may change children. Only `--repair` can look for them.
