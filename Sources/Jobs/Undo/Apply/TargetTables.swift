@@ -89,6 +89,17 @@ struct TargetTables {
         return rule == .fire || statements == ["DELETE"] && !losesParent ? statements : []
     }
 
+    /// Whether a trigger of one of these tables writes to another one, and its changes there are undone. If a row were skipped alone, the
+    /// undo would still take back what its trigger has added to a sum.
+    func undoesTriggerChanges(among names: Set<TableName>) -> Bool {
+        names.contains { name in
+            tables[name]?.statementsOfTriggers.isEmpty == true
+                && names.subtracting([name]).flatMap { triggers[$0] ?? [] }.contains {
+                    $0.written.contains(name.lowercased) || $0.callsProcedure && triggers[name]?.isEmpty == true
+                }
+        }
+    }
+
     /// Lets columns such as `updated_at` count like those with ON UPDATE.
     mutating func findStampsByName() { for name in tables.keys { tables[name]?.hasStampsByName = true } }
 

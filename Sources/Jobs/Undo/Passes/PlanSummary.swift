@@ -18,8 +18,10 @@ final class PlanSummary {
     fileprivate(set) var hasUncheckedRows = false
     /// The number of statements with rows that are to be undone. One statement changes a row only once.
     fileprivate(set) var statementCount: UInt64 = 0
-    /// The numbers of the small transactions with several statements; the last transaction has 1.
+    /// The numbers of the small transactions that are undone whole; the last transaction has 1.
     fileprivate(set) var smallTransactions: Set<UInt64> = []
+    /// The numbers of the small transactions whose only statement has changed several tables, by these tables.
+    fileprivate var jointStatements: [Set<TableName>: [UInt64]] = [:]
     /// The tables whose columns have no names.
     fileprivate(set) var namelessTables: Set<TableName> = []
     /// A SHA-256 that identifies the changes. It covers the rows, time, server and transaction of each change, from the last change to the
@@ -37,6 +39,11 @@ final class PlanSummary {
     static let maxSmallRows: UInt64 = 100
     fileprivate static let maxSmallBytes = 4 << 20
 
+    /// Adds the transactions of one statement to ``smallTransactions``, if the rows of its tables depend on each other.
+    func joinStatements(where areDependent: (Set<TableName>) -> Bool) {
+        for (tables, numbers) in jointStatements where areDependent(tables) { smallTransactions.formUnion(numbers) }
+    }
+
     /// The identity as text.
     var run: String { Self.text(identity) }
     /// The name of a repair of the same changes.
@@ -52,6 +59,7 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
     private var isNewStatement = false
     /// The summary's counts before the open transaction, and the bytes of its rows.
     private var transaction: (statements: UInt64, rows: UInt64, bytes: Int) = (0, 0, 0)
+    private var transactionTables: Set<TableName> = []
     /// Whether rows were read whose GTID event was not read yet. Events are read backwards, so the GTID event comes after the rows.
     private var isUnnamed = false
     private var knownPlan: RowPlan?
@@ -76,6 +84,7 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
         if !isInTransaction {
             summary.transactionCount += 1
             transaction = (summary.statementCount, summary.rowCount, 0)
+            transactionTables.removeAll(keepingCapacity: true)
         }
         transaction.bytes += plan.event.rows.count
         isInTransaction = true
@@ -106,6 +115,7 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
             summary.tables[name, default: []].formUnion(columns)
             summary.statements[name, default: []].insert(plan.event.action.undoingStatement)
         }
+        transactionTables.insert(knownName)
         for column in updated {
             let name = map.today?.columns.first { $0.origin == column }?.name ?? map.columns[column].name
             if let name { summary.updatedColumns[knownName, default: []].insert(name) }
@@ -133,10 +143,12 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
     mutating func endTransaction() {
         guard isInTransaction else { return }
         isInTransaction = false
-        if summary.statementCount > transaction.statements + 1, summary.rowCount - transaction.rows <= PlanSummary.maxSmallRows,
-            transaction.bytes <= PlanSummary.maxSmallBytes
-        {
-            summary.smallTransactions.insert(summary.transactionCount)
+        if summary.rowCount - transaction.rows <= PlanSummary.maxSmallRows, transaction.bytes <= PlanSummary.maxSmallBytes {
+            if summary.statementCount > transaction.statements + 1 {
+                summary.smallTransactions.insert(summary.transactionCount)
+            } else if transactionTables.count > 1 {
+                summary.jointStatements[transactionTables, default: []].append(summary.transactionCount)
+            }
         }
         beginPart(.end)
         endPart()

@@ -49,6 +49,7 @@ final class RepairJob: PlannedJob {
         var tables = try TargetTables(summary, of: plan, on: target, settings.triggers)
         tables.guardsForeignKeys = true
         tables.findStampsByName()
+        summary.joinStatements(where: tables.undoesTriggerChanges)
         if let reason = try RunProgress.lackingPrivileges(on: target) { tables.block(reason) }
         if !undo.trustsValues {
             for reason in try HistoryCheck(undo, plan, summary, tables, on: target).obstaclesToRepair(names) { tables.block(reason) }

@@ -32,6 +32,7 @@ extension IntegrationTests {
                 "an audit trail": server.keepsAuditTrail, "an online schema change": server.refusesSchemaChange,
                 "updated_at": server.movesStampsForward, "a row that has taken a key": server.overwritesNoStranger,
                 "other times": server.judgesOtherTimes, "a trigger that has not fired": server.ignoresIdleTrigger,
+                "a sum that a trigger keeps": server.skipsRowWithItsTrigger,
                 "taking a transfer back": server.takesTransferBackWhole, "a closed connection": server.connectsAgain,
                 "Ctrl-C": { try await server.reportsInterruption(on: mysql) },
                 "LOCK TABLES": { try await server.givesWayToTableLock(on: mysql) },
@@ -374,6 +375,18 @@ extension RepairedServer {
         try await run("CREATE TRIGGER back AFTER UPDATE ON total FOR EACH ROW SET @text='update t'")
         let refusal = try await undo(try await commit("UPDATE t SET price=0"), .repair, ["--triggers", "fire"], expecting: 3).errors
         #expect(refusal.contains("write to each other"), "\(refusal)")
+    }
+
+    fileprivate func skipsRowWithItsTrigger() async throws {
+        try await begin(
+            with: """
+                \(Self.items(2)); CREATE TABLE total (id INT PRIMARY KEY, sum INT); INSERT INTO total VALUES (1, 30);
+                CREATE TRIGGER takes AFTER DELETE ON t FOR EACH ROW UPDATE total SET sum=sum-OLD.price
+                """)
+        let accident = try await commit("DELETE FROM t WHERE id=2")
+        try await run("INSERT INTO t (id, price) VALUES (2, 0)")
+        try await repair(["--gtid", accident, "--yes"], expecting: 5)
+        try await expect("SELECT SUM(price) FROM t; SELECT sum FROM total", ["10", "10"])
     }
 
     fileprivate func takesTransferBackWhole() async throws {
