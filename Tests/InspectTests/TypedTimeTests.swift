@@ -1,5 +1,6 @@
 import ArgumentParser
 import BinlogInput
+import Common
 import Foundation
 import Testing
 
@@ -10,6 +11,15 @@ import Testing
 
     private static func time(_ text: String, zone: String? = nil, on machine: String = "UTC") throws -> TypedTime {
         try TypedTime(text, option: "--until", timeZone: zone, now: now, machine: try #require(Zone(named: machine)))
+    }
+
+    /// The advice with which a time is refused; nil if it is accepted.
+    private static func refusal(of time: TypedTime, answer: Bool? = nil) -> String? {
+        do throws(ToolError) { try time.checkZone(asking: answer.map { answer in { _ in answer } }) } catch {
+            #expect(error.code == .usage)
+            return error.hint
+        }
+        return nil
     }
 
     @Test(arguments: [
@@ -26,7 +36,7 @@ import Testing
     ])
     func `a time is printed back with its zone, in a form that can be typed again`(text: String, understood: String) throws {
         let time = try Self.time(text)
-        #expect(time.understood == understood && time.alternative == nil)
+        #expect(time.understood == understood && Self.refusal(of: time) == nil)
         #expect(try Self.time(understood).microseconds == time.microseconds)
     }
 
@@ -50,18 +60,22 @@ import Testing
     @Test func `a time without a zone has a second meaning on a machine that is not in UTC`() throws {
         let time = try Self.time("7:05", on: "Europe/Berlin")
         #expect(time.notice == "--until 7:05 is 2027-01-15 07:05:00 UTC (2027-01-15 08:05:00 CET)")
-        #expect(time.alternative?.microseconds == time.microseconds - 3_600_000_000)
-        #expect(time.ambiguity?.hasSuffix("if you mean 2027-01-15 07:05:00 CET, add --time-zone SYSTEM") == true)
-        // It is 9:00 in Berlin, so the two meanings are on different days.
-        #expect(try Self.time("8:30", on: "Europe/Berlin").alternative?.understood == "2027-01-15 08:30:00 CET")
-        #expect(try Self.time("2026-10-25 02:30", on: "Europe/Berlin").alternative?.understood == "2026-10-25 02:30:00 CEST")
-        #expect(try Self.time("2026-03-29 02:30", on: "Europe/Berlin").alternative != nil)
+        #expect(Self.refusal(of: time)?.contains("--until '2027-01-15 07:05:00 UTC' or --until '2027-01-15 07:05:00 +01:00'") == true)
+        #expect(Self.refusal(of: time, answer: false) != nil && Self.refusal(of: time, answer: true) == nil)
+        // It is 9:00 in Berlin, so the two meanings of the first time are on different days.
+        for (text, local) in [("8:30", "2027-01-15 08:30:00 +01:00"), ("2026-10-25 02:30", "2026-10-25 02:30:00 +02:00")] {
+            #expect(try Self.refusal(of: Self.time(text, on: "Europe/Berlin"))?.contains(local) == true)
+            #expect(try Self.refusal(of: Self.time(local, on: "Europe/Berlin")) == nil)
+        }
+        #expect(try Self.refusal(of: Self.time("2026-03-29 02:30", on: "Europe/Berlin")) != nil)
     }
 
     @Test func `there is no doubt if a zone is named, or makes no difference`() throws {
-        for text in ["7:05Z", "7:05 CET", "-15m", "1800000000"] { #expect(try Self.time(text, on: "Europe/Berlin").ambiguity == nil) }
-        #expect(try Self.time("7:05", zone: "UTC", on: "Europe/Berlin").ambiguity == nil)
-        #expect(try Self.time("7:05", on: "Europe/London").ambiguity == nil)
+        for text in ["7:05Z", "7:05 CET", "-15m", "1800000000"] {
+            #expect(try Self.refusal(of: Self.time(text, on: "Europe/Berlin")) == nil)
+        }
+        #expect(try Self.refusal(of: Self.time("7:05", zone: "UTC", on: "Europe/Berlin")) == nil)
+        #expect(try Self.refusal(of: Self.time("7:05", on: "Europe/London")) == nil)
         #expect(try Self.time("7:05", zone: "Asia/Tokyo").notice == "--until 7:05 is 2027-01-15 07:05:00 JST (2027-01-14 22:05:00 UTC)")
     }
 

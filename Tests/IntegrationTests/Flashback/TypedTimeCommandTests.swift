@@ -8,9 +8,9 @@ extension IntegrationTests {
         private static let berlin: [String: String?] = ["TZ": "Europe/Berlin", "MYSQL_PWD": "", "HOME": "/nonexistent"]
         private static let since = ["--since", "2020-01-05 14:05"]
         private static let notice = "--since '2020-01-05 14:05' is 2020-01-05 14:05:00 UTC (2020-01-05 15:05:00 CET)\n"
-        private static let doubt = "if you mean 2020-01-05 14:05:00 CET, add --time-zone SYSTEM"
+        private static let doubt = "write --since '2020-01-05 14:05:00 UTC' or --since '2020-01-05 14:05:00 +01:00'"
 
-        @Test func `a time is printed back on stderr, and a script that undoes changes gets a warning`() async throws {
+        @Test func `a time is printed back on stderr, and a script must name its zone`() async throws {
             let written = try WrittenArchive(segments: 1)
             let commands = [
                 ("binlog-inspect", [written.directory.path]), ("flashback", ["--output", "binlog", written.directory.path]),
@@ -18,11 +18,11 @@ extension IntegrationTests {
             ]
             for (name, arguments) in commands {
                 let program = try Repository.program(name)
-                let result = try await Command.succeed(program, arguments + Self.since, environment: Self.berlin)
+                let result = try await Command.run(program, arguments + Self.since, environment: Self.berlin)
                 #expect(result.errors.hasPrefix("\(name): \(Self.notice)"), "\(result.errors)")
-                #expect(result.errors.contains(Self.doubt) == (name == "flashback"), "\(result.errors)")
+                #expect(result.status == .code(64) && result.errors.contains(Self.doubt), "\(result.errors)")
                 let named = try await Command.succeed(program, arguments + Self.since + ["--time-zone", "JST"], environment: Self.berlin)
-                #expect(named.errors.contains("JST is read as Asia/Tokyo") && !named.errors.contains("if you mean"), "\(named.errors)")
+                #expect(named.errors.contains("JST is read as Asia/Tokyo") && !named.errors.contains("has no time zone"), "\(named.errors)")
                 let refused = try await Command.run(program, arguments + Self.since + ["--time-zone", "BST"], environment: Self.berlin)
                 #expect(refused.status == .code(64) && refused.errors.contains("Europe/London"), "\(refused.errors)")
             }
@@ -42,9 +42,9 @@ extension IntegrationTests {
                 return text.contains("[y/N]") || !process.isRunning
             }
             terminal.type("n\n")
-            #expect(try await process.exit(within: .seconds(60)) == .code(1))
+            #expect(try await process.exit(within: .seconds(60)) == .code(64))
             text += terminal.output()
-            #expect(text.contains(Self.doubt) && text.contains("nothing was changed"), "\(text)")
+            #expect(text.contains(Self.doubt), "\(text)")
         }
     }
 }

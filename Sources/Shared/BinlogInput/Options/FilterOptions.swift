@@ -63,7 +63,7 @@ package struct FilterOptions: ParsableArguments {
         parsing: .unconditional,
         help: ArgumentHelp(
             "Time zone of the times in this command: Europe/Berlin, +02:00, or SYSTEM for local time. Output is always in UTC. "
-                + "(default: UTC)", valueName: "zone"))
+                + "A host that is not on UTC needs it for times without a zone.", valueName: "zone"))
     package var timeZone: String?
 
     @Option(

@@ -3,7 +3,7 @@ import FoundationEssentials
 
 /// A time that the user typed as the value of an option, and how it was understood.
 ///
-/// Every program prints ``notice`` on stderr. A command that changes data also asks or warns if there is an ``ambiguity``.
+/// Every program prints ``notice`` on stderr. It also calls ``checkZone(asking:)`` before it uses the time.
 ///
 ///     let time = try TypedTime("14:05", option: "--until", timeZone: nil)
 ///     time.notice  // --until 14:05 is 2026-11-21 14:05:00 UTC (2026-11-21 15:05:00 CET)
@@ -14,26 +14,18 @@ package struct TypedTime: Sendable {
         case machine
     }
 
-    /// The other meaning of a time without a zone, on a machine that is not in UTC.
-    package struct Alternative: Sendable {
-        /// Since 1970. If the machine's clock showed the time twice, it is the earlier moment.
-        package let microseconds: UInt64
-        /// `2026-11-21 14:05:00 CET`
-        package let understood: String
-        /// The value of `--time-zone` that gives this meaning.
-        package let timeZone: String
-    }
-
     /// The option with its value, as typed: `--until 14:05`.
-    package let typed: String
+    private let typed: String
+    private let option: String
     /// Since 1970.
     package let microseconds: UInt64
     /// The zone in which the time was read. Other times that the user compares with it are best printed in this zone.
     package let zone: Zone
     /// The time with its zone: `2026-11-21 14:05:00 UTC`.
     package let understood: String
-    /// Nil if the user has named a zone, or if the time is the same in UTC and in the machine's zone.
-    package let alternative: Alternative?
+    /// The two meanings of a time without a zone, each with its offset; the one that was understood is first. Nil if the user has named a
+    /// zone, or if the time is the same in UTC and in the host's zone.
+    private let meanings: (understood: String, other: String)?
     /// A line for stderr: what was typed and what was understood. UTC or the machine's time follows, if it is different.
     package let notice: String
 
@@ -49,7 +41,7 @@ package struct TypedTime: Sendable {
         let reading = try TimeText(timeZone: timeZone ?? (fallback == .utc ? "UTC" : "SYSTEM"), now: now, machine: machine).read(text)
         let (value, showsFraction) = (reading.microseconds, !TimeText.isRelative(text))
         typed = text.asTyped.contains(" ") ? "\(option) '\(text.asTyped)'" : "\(option) \(text.asTyped)"
-        (microseconds, zone) = (value, reading.zone)
+        (microseconds, zone, self.option) = (value, reading.zone, option)
         understood = reading.zone.text(microseconds: value, showsFraction: showsFraction)
 
         let seconds = Int(value / 1_000_000)
@@ -58,20 +50,26 @@ package struct TypedTime: Sendable {
 
         let other = fallback == .utc ? machine : .utc
         if reading.needsZone, timeZone == nil, let meant = try? TimeText(guessing: other, now: now).microseconds(text), meant != value {
-            alternative = Alternative(
-                microseconds: meant, understood: other.text(microseconds: meant, showsFraction: true),
-                timeZone: fallback == .utc ? "SYSTEM" : "UTC")
+            meanings = (Self.text(value, withOffsetOf: reading.zone), Self.text(meant, withOffsetOf: other))
         } else {
-            alternative = nil
+            meanings = nil
         }
     }
 
-    /// The text of the question or warning before data is changed, without a full stop; nil if the time has only one meaning.
-    package var ambiguity: String? {
-        alternative.map { other in
-            "\(typed) has no time zone, and the local time zone is not UTC. It is read as \(understood); "
-                + "if you mean \(other.understood), add --time-zone \(other.timeZone)"
-        }
+    /// A time that has one meaning on every host: `2026-11-21 14:05:00 +01:00`.
+    private static func text(_ microseconds: UInt64, withOffsetOf zone: Zone) -> String {
+        Zone.fixed(zone.offset(at: Int(microseconds / 1_000_000))).text(microseconds: microseconds, showsFraction: true)
+    }
+
+    /// Refuses a time without a zone on a host that is not on UTC, unless an operator confirms how it was understood.
+    ///
+    /// - Parameter agrees: asks the operator a question; nil with `--yes` or without a terminal.
+    /// - Throws: `usage`, with the spellings of both meanings.
+    package func checkZone(asking agrees: ((String) -> Bool)?) throws(ToolError) {
+        guard let (understood, other) = meanings else { return }
+        let reason = "\(typed) has no time zone, and this host is not on UTC"
+        if agrees?("\(reason). Do you mean \(understood), and not \(other)?") == true { return }
+        throw ToolError(.usage, reason, hint: "write \(option) '\(understood)' or \(option) '\(other)', or add --time-zone")
     }
 
     /// A warning if `--time-zone` is one of Java's short names, such as JST.
