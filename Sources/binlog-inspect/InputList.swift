@@ -8,10 +8,6 @@ struct InputList {
     private(set) var all: [String]
     /// The logins of servers. A password that is typed is needed several times.
     private(set) var logins: [String: Credentials] = [:]
-    /// Where the first input begins; nil if the log begins there, or if the answer does not depend on that.
-    private(set) var beginning: LogBeginning?
-    /// What was executed before later inputs, and after the beginning of the first.
-    private(set) var expected = GTIDSet()
     /// Whether the same transaction may be in several inputs.
     let mayOverlap: Bool
     let hasOnlyFiles: Bool
@@ -28,24 +24,14 @@ struct InputList {
         // Among files, --verify reports a repetition as damage. A position leaves out what a later input may have.
         let hasPositions = options.startPosition > 0 || options.stopPosition != nil
         mayOverlap = inputs.count > 1 && !hasPositions && (!hasOnlyFiles || !isSeries && !options.verify)
-        let asksBeginning = options.filter.since != nil || options.print.followsRows
-        guard mayOverlap else {
-            if asksBeginning { beginning = inputs.first.flatMap { self.beginning(of: $0, options) } }
-            return
-        }
-        var found = inputs.map { (input: $0, beginning: self.beginning(of: $0, options)) }
         // The definitions of tables are found in the order of the log, and those of all files together. --follow means the last input as typed.
-        if !hasOnlyFiles, !options.follows, !inputs.contains("-") {
-            let files = found.filter { InputKind(of: $0.input) == .file }
-            let groups = [files] + found.filter { InputKind(of: $0.input) != .file }.map { [$0] }
-            found = groups.sorted { $0.first?.beginning?.missing.count ?? 0 < $1.first?.beginning?.missing.count ?? 0 }.flatMap(\.self)
+        guard mayOverlap, !hasOnlyFiles, !options.follows, !inputs.contains("-") else { return }
+        let found = inputs.map { (input: $0, beginning: self.beginning(of: $0, options)) }
+        let files = found.filter { InputKind(of: $0.input) == .file }
+        let groups = [files] + found.filter { InputKind(of: $0.input) != .file }.map { [$0] }
+        all = groups.sorted { $0.first?.beginning?.missing.count ?? 0 < $1.first?.beginning?.missing.count ?? 0 }.flatMap {
+            $0.map(\.input)
         }
-        all = found.map(\.input)
-        if asksBeginning { beginning = found[0].beginning }
-        expected = found.compactMap(\.beginning).filter { options.filter.wants(committedAt: $0.time * 1_000_000) }.reduce(GTIDSet()) {
-            $0.union($1.missing)
-        }.subtracting(
-            found[0].beginning?.missing ?? GTIDSet())
     }
 
     private func beginning(of input: String, _ options: InspectOptions) -> LogBeginning? {

@@ -51,9 +51,11 @@ struct Inspection: ~Copyable {
     /// Whether it was noted that the current file has events of a transaction whose beginning was not read.
     private var hasNotedRest = false
     private var matches: TransactionMatches
+    private let lag: String?
 
-    init(of arguments: [String], _ options: InspectOptions, output: ResultFile) {
-        self.options = options
+    /// - Parameter lag: why the node that is read may lack the newest transactions; nil if there is no such reason.
+    init(of arguments: [String], _ options: InspectOptions, output: ResultFile, lag: String? = nil) {
+        (self.options, self.lag) = (options, lag)
         self.output = output
         inputs = InputList(arguments, options)
         limits = InputLimits(inputs, options)
@@ -62,9 +64,11 @@ struct Inspection: ~Copyable {
         matches = TransactionMatches(options.filter)
         // The files of one server have no gaps but missing files.
         selectsSome =
-            options.asks || options.verify || inputs.mayOverlap || !inputs.hasOnlyFiles
+            options.asks || options.needsCompleteInputs || options.verify || inputs.mayOverlap || !inputs.hasOnlyFiles
         takesAll = !selectsSome && options.print.format != .summary
         if selectsSome { matches.coverage = Coverage(mayOverlap: inputs.mayOverlap) }
+        matches.gaps.comparesGTIDs = selectsSome
+        if options.startPosition > 0 { matches.gaps.skipToNextFile() }
     }
 
     /// Prints all inputs. If this throws, everything before the error has been printed.
@@ -74,15 +78,11 @@ struct Inspection: ~Copyable {
         if let redaction = options.print.redaction, let schema = options.print.schema {
             for line in redaction.takeWarnings(about: "the schema", having: schema.columnNames) { options.logLine(line) }
         }
-        // With --follow, the reading may never end.
-        for gap in limits.gaps { options.logLine(gap) }
-        var reportedCount = limits.gaps.count
         writer.add(.prologue)
         do throws(ToolError) {
             for (place, input) in inputs.all.enumerated() where !writer.isDone {
                 let isLast = place == inputs.all.count - 1
                 begin(input)
-                for gap in limits.gaps.dropFirst(exchange(&reportedCount, with: limits.gaps.count)) { options.logLine(gap) }
                 nextPart = Part(start: place == 0 ? options.startPosition : 0, stop: isLast ? options.stopPosition : nil)
                 do throws(ToolError) { try inspect(input, follows: options.follows && isLast) } catch {
                     guard error.code == .interrupted else { throw error }
@@ -94,6 +94,7 @@ struct Inspection: ~Copyable {
             }
             if uncommittedCount > 0 { note(.uncommitted, "uncommitted transactions: \(uncommittedCount)") }
             for gaps in check?.gaps ?? [] { note(.gtidGap, gaps) }
+            if !writer.isDone { try judgeLastGaps() }
         } catch { failure = error }
         failure = failure ?? flaw
         if failure == nil { writer.add(.epilogue) }
@@ -112,38 +113,71 @@ struct Inspection: ~Copyable {
         // If --limit ended the printing, not everything was read.
         guard end.isComplete else { return }
         let hasPeriod = options.filter.since != nil || options.filter.until != nil
-        limits.finish(matches.coverage, expecting: inputs.expected, findsHoles: !options.verify || hasPeriod)
+        limits.finish(matches.coverage)
         if options.asks || inputs.mayOverlap, options.startPosition == 0, let summary = matches.coverage.flatMap(InputLimits.summary) {
             options.logNotice(summary)
         }
-        for gap in limits.gaps.dropFirst(reportedCount) { options.logLine(gap) }
         try reportFilter()
         if let late = matches.coverage?.late, !inputs.hasOnlyFiles {
             let reason = "\(late) fills a gap in an earlier input, so it is out of order, and its tables may show the wrong columns"
             throw ToolError(.failure, reason, hint: "read each input separately")
         }
-        if options.verify, hasPeriod, let gap = limits.gaps.first {
+        if options.verify, hasPeriod, let gap = limits.firstGap {
             throw ToolError(.damaged, file: "--verify", "the binlogs do not cover the requested time range: \(gap)")
         }
     }
 
+    private var hasServer: Bool { inputs.all.contains { InputKind(of: $0) == .server } }
+
+    /// Judges the gaps that were found since the last call.
+    private mutating func judgeGaps() throws(ToolError) {
+        if options.needsCompleteInputs, matches.coverage?.mayRepeatAnonymous == true {
+            throw ToolError(.usage, file: "the inputs", InputLimits.overlap, hint: "specify each binlog file once, in chronological order")
+        }
+        guard matches.gaps.found.count > limits.judgedCount else { return }
+        // With GTIDs, --verify finds out itself whether the file had any transaction.
+        for gap in matches.gaps.found.dropFirst(limits.judgedCount) where options.verify && gap.place == .middle && gap.gtids == nil {
+            noteFlaw(.missingFile, "\(gap)")
+        }
+        try limits.judge(matches.gaps.found)
+    }
+
+    /// Judges the gaps at the end of the inputs.
+    private mutating func judgeLastGaps() throws(ToolError) {
+        // A server has the newest transactions, even if it is not the last input.
+        let readsToEnd = !options.follows && options.stopPosition == nil && (lag != nil || !hasServer)
+        matches.gaps.finish(selecting: readsToEnd && (options.asks || options.needsCompleteInputs) ? options.filter : nil, lag: lag)
+        try judgeGaps()
+    }
+
     /// Reports the parts of the filters that match nothing.
+    ///
+    /// - Throws: if the output must be complete, and may not be.
     private func reportFilter() throws(ToolError) {
-        let hasServer = inputs.all.contains { InputKind(of: $0) == .server }
+        let rows = options.print.rows
+        let tableOption = options.print.followsRows ? "--history" : "--table"
+        if options.needsCompleteInputs, !options.follows {
+            try matches.checkGTIDs()
+            // Without a selected transaction, no name can change the output.
+            if matches.coverage?.count != 0 {
+                try rows.sightings.checkNames(in: rows, tableOption: tableOption, schema: options.print.schema?.tableNames)
+            }
+        }
         // GTIDs of the other kind of server were reported at once.
         if misfits.isEmpty {
             for note in matches.notes(hasReadAll: options.stopPosition == nil, hasReadExcluded: !hasServer) { options.logLine(note) }
         }
-        let rows = options.print.rows
         if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: rows.conditionOptions, reason) }
-        for note in rows.sightings.notes(on: rows, tableOption: options.print.followsRows ? "--history" : "--table") {
-            options.logLine(note)
-        }
+        for note in rows.sightings.notes(on: rows, tableOption: tableOption) { options.logLine(note) }
         for note in options.print.redaction?.notes ?? [] { options.logLine(note) }
         if rows.sightings.hasIncompleteRows {
-            options.logLine(
+            let reason =
                 "--where could not be evaluated for some rows: their row images are missing a column of the condition (binlog_row_image "
-                    + "was not FULL), or the binlog does not record whether a number is unsigned")
+                + "was not FULL), or the binlog does not record whether a number is unsigned"
+            if options.needsCompleteInputs {
+                throw ToolError(.failure, reason, hint: "select the rows by their primary key, or add --schema")
+            }
+            options.logLine(reason)
         }
         if rows.sightings.has(.nameless) {
             throw ToolError(.failure, file: "--where", "the condition cannot be evaluated for some changes to a selected table")
@@ -154,9 +188,8 @@ struct Inspection: ~Copyable {
 
     private mutating func begin(_ input: String) {
         if inputs.mayOverlap { matches.coverage?.beginInput() }
-        guard let gap = limits.begin(input) else { return }
-        // With GTIDs, --verify finds out whether the file had any transaction.
-        if !options.verify { limits.add(gap: gap) } else if matches.coverage?.hasGTIDs == false { noteFlaw(.missingFile, gap) }
+        limits.begin(input)
+        matches.gaps.begin(input: input)
     }
 
     private mutating func inspect(_ input: String, follows: Bool) throws(ToolError) {
@@ -206,6 +239,8 @@ struct Inspection: ~Copyable {
     /// - Returns: Whether to go on with the next file.
     private mutating func inspect(_ file: InputFile) throws(ToolError) -> Bool {
         var input = try file.open()
+        if file.archived?.followsGap == true { matches.gaps.skipToNextFile() }
+        matches.gaps.begin(file: file.path, segmentStart: file.segmentStart, omission: file.bounds?.omission)
         input.meter = options.meter
         let reader = try EventReader(input, verifier: check?.verifier, isSegment: file.bounds != nil)
         var walk = FileWalk(reader: reader, bounds: file.bounds, progress: file.progress, timeIndex: file.timeIndex, continuing: split)
@@ -280,6 +315,7 @@ struct Inspection: ~Copyable {
                 return false
             }
             guard try take(header, &walk) else { return false }
+            try judgeGaps()
             if header.type == .formatDescription || header.type == .startV3 { enterFormat(header, walk) }
             try finish(header, &walk, part, isInside: isInside)
             writer.isOpen = walk.isInTransaction && walk.isWanted
@@ -369,6 +405,7 @@ struct Inspection: ~Copyable {
                 try walk.finish(plain)
                 continue
             }
+            if selectsSome { try judgeGaps() }
             try writer.append(plain, head, &walk)
         }
     }
@@ -413,6 +450,7 @@ struct Inspection: ~Copyable {
             }
         }
         if let transaction = try walk.begunTransaction(header, action) { begin(transaction, &walk) }
+        if action == .outside { try matches.gaps.take(header, &walk) }
         switch header.type {
         case .previousGTIDs, .gtidList: guard try takePrevious(header, &walk) else { return false }
         case .executeLoadQuery where options.print.format == .summary && walk.isWanted:
@@ -471,7 +509,7 @@ struct Inspection: ~Copyable {
     private mutating func select(_ transaction: TransactionHead) -> Bool {
         let isWanted = options.filter.wants(transaction)
         isRepeated = inputs.mayOverlap && isWanted && matches.coverage?.takeRepeated(transaction) == true
-        if !isRepeated { matches.take(transaction, isSelected: isWanted) }
+        if isRepeated { matches.gaps.take(transaction) } else { matches.take(transaction, isSelected: isWanted) }
         return isWanted && !isRepeated
     }
 

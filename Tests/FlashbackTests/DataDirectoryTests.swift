@@ -51,26 +51,25 @@ import Testing
         #expect(verdict.transactionCount == 2 && verdict.blockers.isEmpty && verdict.warnings.isEmpty)
     }
 
-    @Test("a warning names transactions that are not undone because they are not marked as committed", arguments: [false, true])
+    @Test("a selection that may include transactions which are not marked as committed is refused", arguments: [false, true])
     func omission(namesSegment: Bool) throws {
         let events = Array(BinlogScript.oneInsert.bytes.dropFirst(BinlogMagic.plain.count))
         let killed = try SampleDirectory { try $0.append(.events, events) }
         try killed.write(commit: 1)
-        let verdict = try UndoEngine(output: .binlog).examine(namesSegment ? try killed.segments : [killed.path]).verdict
-        #expect(verdict.transactionCount == 0)
-        #expect(verdict.warnings.count { $0.contains("the events after Raft log entry 1 are skipped") } == 1)
+        let inputs = namesSegment ? try killed.segments : [killed.path]
+        let error = #expect(throws: ToolError.self) { try UndoEngine(output: .binlog).examine(inputs) }
+        #expect(error?.reason.contains("the events after Raft log entry 1 are skipped") == true)
     }
 
-    @Test func `a warning has only the beginning of a long GTID set`() throws {
+    @Test func `skipped transactions are a gap, and its message has only the beginning of a long GTID set`() throws {
         let lost = (UInt64(1)...100).reduce(into: GTIDSet()) { $0.insert(source: SourceID(high: $1, low: 9), range: 1...1000) }
         let old = try SampleDirectory { log in
             try log.append(.events, Array(BinlogScript.oneInsert.bytes.dropFirst(BinlogMagic.plain.count)))
             try log.appendSegment(losing: lost)
         }
         try old.write(commit: 3)
-        let warnings = try UndoEngine(output: .binlog).examine([old.path]).verdict.warnings
-        let warning = try #require(warnings.first { $0.contains("is not in any input") })
-        #expect(warning.contains("… (100000 transactions of 100 servers)") && warning.count < 1000)
+        let error = #expect(throws: ToolError.self) { try UndoEngine(output: .binlog).examine([old.path]) }
+        #expect(error?.reason.contains("transactions are missing between") == true && error?.reason.count ?? 0 < 1500)
     }
 
     @Test func `an input that was closed to save open files is opened again, unless it was replaced`() throws {
@@ -82,7 +81,7 @@ import Testing
         #expect(throws: LogError.self) { try files[0].size() }
     }
 
-    @Test("there is no such warning for an earlier segment")
+    @Test("an earlier segment is not reported for that")
     func noOmission() throws {
         let killed = try SampleDirectory()
         try killed.write()

@@ -13,6 +13,7 @@ import Testing
     /// - Parameter previous: GTIDs that the server had executed before it stopped using them.
     private static func anonymous(time: UInt32 = 100, previous: String? = nil) throws -> [UInt8] {
         var script = BinlogScript(time: time)
+        script.time = time
         if let previous { script.add(.previousGTIDs, try GTIDSet(parsing: previous).encoded()) }
         script.query("BEGIN")
         script.table(1, "a")
@@ -117,7 +118,7 @@ import Testing
     }
 
     @Test(
-        "files without GTIDs in the wrong order are refused, and there is a warning for missing files and for times that go back",
+        "files without GTIDs in the wrong order are refused, and so are missing files",
         arguments: [nil, "00000000-0000-0001-0000-000000000002:1-9"])
     func order(previous: String?) throws {
         let folder = try TemporaryFolder()
@@ -126,12 +127,9 @@ import Testing
         }
         #expect(try Self.examine(files).warnings == [])
         #expect { try Self.examine([files[1], files[0]]) } throws: { "\($0)".contains("this file was written before \(files[1])") }
-        #expect(
-            try Self.examine([files[0], files[2]]).warnings == [
-                "binlog files are missing between \(files[0]) and \(files[2]): their changes are not taken into account"
-            ])
+        #expect { try Self.examine([files[0], files[2]]) } throws: { "\($0)".contains("a file is missing between") }
         let late = try folder.write(Self.anonymous(time: 50, previous: previous), "late")
-        #expect(try Self.examine([files[0], late]).warnings.map { $0.contains("has an earlier start time than") } == [true])
+        #expect { try Self.examine([files[0], late]) } throws: { "\($0)".contains("this file was written before \(files[0])") }
         // The file's own name counts, and not that of a link.
         let link = folder.path("link")
         #expect(symlink("binlog.000001", link) == 0)
@@ -150,18 +148,14 @@ import Testing
             try folder.write(first.bytes, "binlog.000001"),
             try folder.write(Self.anonymous(time: 300, previous: source + "1"), "binlog.000003"),
         ]
-        #expect(try Self.examine(files).warnings.map { $0.contains("files are missing") } == [true])
+        #expect { try Self.examine(files) } throws: { "\($0)".contains("a file is missing between") }
         #expect { try Self.examine(files.reversed()) } throws: { "\($0)".contains("in chronological order") }
     }
 
-    @Test("for an input of MariaDB, there is a warning that no UUID can match")
+    @Test("for an input of MariaDB, a GTID with a UUID is refused")
     func mariaDB() throws {
         var undo = UndoEngine.rowsOnly
         undo.transactions.included = try GTIDSet(parsing: "00000000-0000-0001-0000-000000000002:1")
-        let verdict = try Self.examine([Corpus.path("rows-mariadb-10.11.000002")], undo)
-        #expect(verdict.transactionCount == 0)
-        #expect(verdict.warnings.contains { $0.contains("--gtid specifies only MySQL GTIDs, so nothing in this input can match") })
-        undo.transactions = TransactionFilter(included: try GTIDSelection(parsing: "0-1-1:999999"), excluded: nil)
-        #expect(try !Self.examine([Corpus.path("rows-mariadb-10.11.000002")], undo).warnings.contains { $0.contains("can match") })
+        #expect { try Self.examine([Corpus.path("rows-mariadb-10.11.000002")], undo) } throws: { "\($0)".contains("was not found") }
     }
 }

@@ -19,7 +19,12 @@ import Testing
     private func result(_ log: UnorderedLog, _ filter: TransactionFilter, _ undo: UndoEngine) throws -> Result {
         var undo = undo
         undo.transactions = filter
-        let (plan, verdict) = try undo.examine([log.directory.path])
+        let (plan, verdict): (Plan, Verdict)
+        do throws(ToolError) { (plan, verdict) = try undo.examine([log.directory.path]) } catch {
+            // A range may reach beyond the log.
+            guard error.code == .usage else { throw error }
+            return Result(blockers: [], warnings: ["\(error)"], transactionCount: 0)
+        }
         var result = Result(blockers: verdict.blockers, warnings: verdict.warnings, transactionCount: verdict.transactionCount)
         guard verdict.outcome == .reversible, verdict.transactionCount > 0 else { return result }
         let folder = try TemporaryFolder()

@@ -26,68 +26,12 @@ final class RepairLog {
         }
     }
 
-    /// Where the inputs begin; nil if nothing can be missing before them, or if that is not known.
-    private var beginning: LogBeginning? {
-        var engine = job.engine
-        engine.targetLogin = server.credentials
-        guard let input = input ?? (try? ServerInput(inputs[0], for: engine)) else {
-            guard MySQLURL.isURL(inputs[0]), let url = try? MySQLURL(parsing: inputs[0]) else { return LogBeginning(ofLocal: inputs[0]) }
-            guard let login = try? ServerInput.login(at: url, of: inputs[0], for: engine) else { return nil }
-            return LogBeginning(of: BinlogServer(login, tool: "flashback"), firstFile: url.path)
-        }
-        return input.firstFile.isEmpty && job.clusterLog == nil ? LogBeginning(of: input.server) : nil
-    }
-
-    private static let advice = "specify the cluster with -c, or an archive or older binlog files as the first input"
-    /// A later `--since` would leave out the first second of a file.
-    private static let wholeFile = "--start-position \(BinlogMagic.byteCount) instead of --since"
-
-    /// Says so if `--since` is before the beginning of the inputs.
-    ///
-    /// - Throws: `usage` with `--yes`, because only a part of the accident might be repaired.
-    func checkBeginning() throws(ToolError) {
-        let engine = job.engine
-        guard !engine.namesTransactions else { return }
-        var later = "a later --since"
-        if engine.archives[inputs[0]]?.truncatesSelection != true {
-            // A connection may have begun at any time.
-            guard let beginning, beginning.truncates(engine.transactions) || engine.transactions.since == nil && input != nil else {
-                return
-            }
-            job.logLine(.warning, "\(beginning); to include them, \(Self.advice)")
-            later = "--since \(Wording.time(beginning.time + 1))"
-        }
-        try refuseBeginning(advising: InputKind(of: inputs[0]) == .file ? Self.wholeFile : later)
-    }
-
-    /// Like ``checkBeginning()``, for standard input or a pipe. Only the examination shows where these begin.
-    func checkBeginning(of plan: Plan) throws(ToolError) {
-        guard InputKind(of: inputs[0]) != .server, !InputKind.isReadableTwice(inputs[0]), !job.engine.namesTransactions,
-            let time = plan.lateBeginning, let since = job.engine.transactions.since, since / 1_000_000 <= time
-        else { return }
-        job.logLine(.warning, "the input starts at \(Wording.time(time)), so earlier transactions are missing")
-        try refuseBeginning(advising: Self.wholeFile)
-    }
-
-    /// - Parameter options: Those that select what the inputs have.
-    private func refuseBeginning(advising options: String) throws(ToolError) {
-        guard job.dialogue.isConfirmed, job.engine.transactions.since != nil else { return }
-        throw ToolError(
-            .usage, file: "--yes", "--since is before the start of the input, so part of the incident may be missing",
-            hint: "\(Self.advice); or use \(options) to repair only what the input contains")
-    }
-
     /// Examines all that the inputs have now, with the tables of today.
     ///
-    /// - Parameter addsFiles: Whether earlier files of a server are read if they may have a definition that is needed.
+    /// - Parameter addsFiles: False for a search after the repair. It needs neither complete inputs, nor the definitions in earlier files of
+    ///   a server.
     func examine(_ engine: UndoEngine, addsFiles: Bool = true) throws(ToolError) -> ExaminedLog {
-        let found: ExaminedLog
-        do throws(ToolError) { found = try examineOnce(engine, addsFiles: addsFiles) } catch {
-            guard error.file == "--gtid", input != nil else { throw error }
-            let cause = beginning.flatMap { $0.truncates(engine.transactions) ? "\($0); \(Self.advice)" : nil }
-            throw ToolError(
-                error.code, file: error.file, error.reason, hint: cause ?? "check the GTID, and that this server has executed it")
-        }
+        let found = try examineOnce(engine, addsFiles: addsFiles)
         try server.reconnectIfLost()
         return found
     }
@@ -109,7 +53,7 @@ final class RepairLog {
             try copy.readOn()
             undo.serverCopy = (copy.log, executed)
             guard names == nil || copy.sieve.describedTables == names else { continue }
-            var found = try undo.examine([copy.argument], credentials: input.credentials)
+            var found = try undo.examine([copy.argument], credentials: input.credentials, checksInputs: addsFiles)
             if found.needsEarlierFiles, addsFiles {
                 if input.addEarlierFiles() {
                     (self.input, self.copy) = (input, nil)

@@ -12,8 +12,8 @@ final class SeekableInput {
     let path: String
     /// The path at which the bytes can be read from the beginning.
     let readPath: String
-    /// Whether the file is a segment outside of its data directory. Only the file itself shows then which of its entries are committed.
-    let isSingleSegment: Bool
+    /// See ``InputFile/segmentStart``.
+    let segmentStart: UInt64?
     let bounds: LogBounds?
     let timeIndex: SegmentIndex?
     let progress: EntryProgress
@@ -38,13 +38,13 @@ final class SeekableInput {
     init(path: String, copy: consuming SeekableFile) {
         self.path = path
         readPath = copy.descriptorPath
-        (isSingleSegment, bounds, timeIndex, progress) = (false, nil, nil, EntryProgress())
+        (segmentStart, bounds, timeIndex, progress) = (nil, nil, nil, EntryProgress())
         file = consume copy
     }
 
     init(_ part: CopiedFile) {
         (path, readPath, self.part) = (part.path, "", part)
-        (isSingleSegment, bounds, timeIndex, progress) = (false, nil, nil, EntryProgress())
+        (segmentStart, bounds, timeIndex, progress) = (nil, nil, nil, EntryProgress())
         file = SeekableFile(part)
     }
 
@@ -56,7 +56,7 @@ final class SeekableInput {
     private init(_ input: InputFile, _ file: consuming SeekableFile, readPath: String) {
         path = input.path
         self.readPath = readPath
-        isSingleSegment = input.isSingleSegment
+        segmentStart = input.bounds == nil ? nil : input.segmentStart ?? 0
         bounds = input.bounds
         timeIndex = input.timeIndex
         progress = input.progress
@@ -134,10 +134,7 @@ final class SeekableInputs {
             _ = try bytes.skip(UInt64(count))
         }
         var file = file
-        if file.bounds == nil, let segment = try SegmentBounds.find(of: copy.descriptorPath) {
-            file.bounds = segment.bounds
-            file.isSingleSegment = segment.isItsOwn
-        }
+        if file.bounds == nil { file.bounds = try SegmentBounds.find(of: copy.descriptorPath) }
         return SeekableInput(file, copy: consume copy)
     }
 

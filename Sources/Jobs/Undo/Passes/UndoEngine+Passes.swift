@@ -32,9 +32,10 @@ extension UndoEngine {
     /// - Parameters:
     ///   - credentials: the login for an input that is a server; nil to look for it.
     ///   - unlogged: statements that the server has executed last, and that are in no binlog.
+    ///   - checksInputs: whether inputs that lack a part of the selection are refused. A rewind never refuses them.
     /// - Returns: also whether the files before the inputs might change the result.
     func examine(
-        _ inputs: [String], credentials: Credentials?, assuming unlogged: [String] = []
+        _ inputs: [String], credentials: Credentials?, assuming unlogged: [String] = [], checksInputs: Bool = true
     ) throws(ToolError) -> (plan: Plan, verdict: Verdict, needsEarlierFiles: Bool) {
         // Some obstacles are found only when rows are reversed. So this is done once without an output, by threads that follow the
         // preflight.
@@ -52,7 +53,6 @@ extension UndoEngine {
         inputOptions.selection = transactions
         // Changes that are kept matter, too.
         inputOptions.readsAll = true
-        inputOptions.warnsOfBeginning = mode != .repair && inputs.count == 1
         inputOptions.needsExactLog = true
         inputOptions.logLine = logLine
         let files = SeekableInputs(inputOptions, temporaryFolder: temporaryFolder, serverCopy: serverCopy?.copy)
@@ -86,7 +86,8 @@ extension UndoEngine {
             }
             try preflight.readLater()
             try preflight.end()
-            if mode.hasTarget, mode != .verify { try preflight.checkIsFound() }
+            try preflight.checkGaps(refusing: checksInputs && !mode.isRewind)
+            if checksInputs { try preflight.checkIsFound() }
             try checkNames(undone: preflight.planner.undone)
         } catch {
             threads.stop()
@@ -198,14 +199,9 @@ extension UndoEngine {
         }
     }
 
-    /// Checks that each table and database that is selected by its name is in the inputs or on the server. Otherwise the exit code would say
-    /// that its rows are as they were. The inputs must have been examined.
-    func checkSelection() throws(ToolError) {
-        guard let schema, let (option, pattern) = rows.sightings.misspeltSelection(in: rows, hasTable: schema.hasTable) else { return }
-        throw ToolError(
-            .usage, file: option, "'\(pattern)' is neither in the inputs nor among the tables of \(schema.source)",
-            hint: "spell the name as it appears in the binlog")
-    }
+    /// Checks that each name of a table or database is in the inputs or in the schema. Otherwise the exit code would say that its rows are
+    /// as they were. The inputs must have been examined.
+    func checkSelection() throws(ToolError) { try rows.sightings.checkNames(in: rows, schema: schema?.tableNames) }
 
     /// Finds the obstacles to undoing changes in tables that were altered after these changes.
     private func examineAltered(_ plan: Plan, _ verdict: inout Verdict, blockedTables: Set<String>) throws(ToolError) {

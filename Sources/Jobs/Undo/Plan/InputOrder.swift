@@ -1,7 +1,7 @@
 import BinlogInput
 import Common
 
-/// Checks that the inputs are all different, and in the order in which they were written, without gaps.
+/// Checks that the inputs are all different, and in the order in which they were written.
 ///
 /// A file lists the GTIDs that were executed before it. If this does not show the order, for example because transactions have no GTIDs,
 /// files are compared by their names and by the times at which they were begun.
@@ -14,9 +14,8 @@ struct InputOrder {
         var time: UInt32 = 0
         /// The GTIDs that were executed before it; nil if the file does not list them.
         var previous: GTIDSet?
-        /// Whether it has transactions with a GTID of MySQL, and whether it has other transactions.
+        /// Whether it has transactions with a GTID of MySQL.
         var hasGTIDs = false
-        var hasOthers = false
     }
 
     /// The transactions in the inputs up to now.
@@ -74,7 +73,7 @@ struct InputOrder {
 
     /// Notes a transaction that has ended.
     mutating func take(_ gtid: GTID?) throws(CodecError) {
-        guard let gtid else { return current.hasOthers = true }
+        guard let gtid else { return }
         current.hasGTIDs = true
         guard seen.insert(gtid) else {
             throw CodecError(.unsupported, at: 0, "duplicate GTID \(gtid): an input was specified twice, or the inputs overlap")
@@ -90,12 +89,11 @@ struct InputOrder {
     /// Compares the GTIDs that were executed before the current file with those in the inputs before it.
     ///
     /// - Parameter isRelayLog: whether the set has the GTIDs that a replica has received. A replica may forget these.
-    /// - Returns: The GTIDs that were executed in between and are in none of the inputs; empty for the first file.
-    mutating func take(previous set: GTIDSet, isRelayLog: Bool) throws(CodecError) -> GTIDSet {
+    mutating func take(previous set: GTIDSet, isRelayLog: Bool) throws(CodecError) {
         let known = seen.union(previous ?? GTIDSet())
         let later = known.subtracting(set)
         // Only the numbers in the names can show the order then: see ``end(at:)``.
-        if isRelayLog, !later.isEmpty, let name = current.name, let before = last?.name, name.stem == before.stem { return GTIDSet() }
+        if isRelayLog, !later.isEmpty, let name = current.name, let before = last?.name, name.stem == before.stem { return }
         guard later.isEmpty else {
             throw CodecError(
                 .unsupported, at: 0,
@@ -103,37 +101,27 @@ struct InputOrder {
                     + "in chronological order"
             )
         }
-        defer {
-            previous = set
-            current.previous = set
-        }
-        return previous == nil ? GTIDSet() : set.subtracting(known)
+        (previous, current.previous) = (set, set)
     }
 
     /// Compares the current file with the one before, after it was read.
     ///
-    /// - Returns: A warning.
+    /// - Parameter goesBack: whether it begins with a transaction that is older than one of the files before.
     /// - Throws: `unsupported` if it was written before the other one.
-    mutating func end(at offset: UInt64) throws(CodecError) -> String? {
+    mutating func end(at offset: UInt64, goesBack: Bool) throws(CodecError) {
         inputEnd = offset
         defer { last = current }
-        guard let last else { return nil }
+        guard let last else { return }
         // The set of executed GTIDs only grows from one file to the next.
-        let isLater = current.previous != nil && (last.hasGTIDs || last.previous != nil && last.previous != current.previous)
-        // GTIDs do not show whether a file without GTIDs is missing between them.
-        guard !isLater || last.hasOthers || current.hasOthers else { return nil }
-        if let name = current.name, let before = last.name, name.stem == before.stem {
-            guard isLater || name.number > before.number else {
-                throw CodecError(
-                    .unsupported, at: 0, "this file was written before \(last.path): specify the inputs in chronological order")
+        guard current.previous == nil || !last.hasGTIDs && (last.previous == nil || last.previous == current.previous) else { return }
+        let isEarlier =
+            if let name = current.name, let before = last.name, name.stem == before.stem {
+                name.number <= before.number
+            } else {
+                // The new primary began its first file before the failover, so the time of that file alone proves nothing.
+                current.time < last.time && goesBack && !(current.hasGTIDs && current.previous == nil)
             }
-            if name.number > before.number, name.number - before.number > 1 {
-                return "binlog files are missing between \(last.path) and \(current.path): their changes are not taken into account"
-            }
-        }
-        // A node's first file after a failover has GTIDs and does not list the earlier ones. The new primary began it before the failover.
-        if current.hasGTIDs, current.previous == nil { return nil }
-        guard !isLater, current.time < last.time else { return nil }
-        return "\(current.path) has an earlier start time than \(last.path), so it should be specified first"
+        guard isEarlier else { return }
+        throw CodecError(.unsupported, at: 0, "this file was written before \(last.path): specify the inputs in chronological order")
     }
 }

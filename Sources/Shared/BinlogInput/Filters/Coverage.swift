@@ -1,7 +1,7 @@
 import Common
 import LogFormat
 
-/// The transactions that the inputs have had so far: which are selected, which come a second time, and which are missing between them.
+/// The transactions that the inputs have had so far: which are selected, and which come a second time.
 package struct Coverage {
     private struct Part {
         var gtids = GTIDSet()
@@ -39,7 +39,6 @@ package struct Coverage {
     package var period: ClosedRange<UInt64>? { selected.earliest <= selected.latest ? selected.earliest...selected.latest : nil }
     /// The latest commit of all; 0 if there is none.
     package var latest: UInt64 { max(selected.latest, others.latest) }
-    package var hasGTIDs: Bool { [selected, others].contains { !$0.gtids.isEmpty || !$0.mariaDB.isEmpty } }
 
     /// Begins an input that may overlap with the earlier ones.
     package mutating func beginInput() { earlier = count > 0 ? selected : nil }
@@ -89,26 +88,5 @@ package struct Coverage {
         part.take(transaction)
         (selected.gtids, selected.mariaDB) = (selected.gtids.subtracting(part.gtids), selected.mariaDB.subtracting(part.mariaDB))
         count -= min(1, count)
-    }
-
-    /// The GTIDs of MySQL that are in no input, although they lie between others of their source, and next to a selected one.
-    ///
-    /// - Parameters:
-    ///   - expected: Further ones that are known to belong there.
-    ///   - isWhole: Whether the inputs were read from their beginnings. If not, only those after a known one count.
-    package func holes(expecting expected: GTIDSet, isWhole: Bool) -> GTIDSet {
-        let known = selected.gtids.union(others.gtids)
-        var holes = isWhole ? expected.subtracting(known) : GTIDSet()
-        for entry in known.entries {
-            if let own = entry.ranges.last?.upperBound, let last = expected.lastNumber(source: entry.source, tag: entry.tag), own < last {
-                holes.insert(source: entry.source, tag: entry.tag, range: own + 1...last)
-            }
-            guard let own = selected.gtids.ranges(source: entry.source, tag: entry.tag) else { continue }
-            for (before, after) in zip(entry.ranges, entry.ranges.dropFirst())
-            where own.contains(before.upperBound) || own.contains(after.lowerBound) {
-                holes.insert(source: entry.source, tag: entry.tag, range: before.upperBound + 1...after.lowerBound - 1)
-            }
-        }
-        return holes
     }
 }

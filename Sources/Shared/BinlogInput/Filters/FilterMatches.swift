@@ -27,7 +27,7 @@ package final class FilterMatches: Sendable {
     }
 
     private struct Seen {
-        var tables: Set<String> = []
+        var tables: Set<TableName> = []
         var databases: Set<String> = []
         var fittingTables: Set<TablePattern> = []
         var fittingDatabases: Set<Glob> = []
@@ -48,6 +48,9 @@ package final class FilterMatches: Sendable {
         var hints: [String] = []
         /// Why tables cannot be compared with the conditions.
         var refusals: [String] = []
+
+        /// The tables as `database.table`.
+        var tableNames: Set<String> { Set(tables.map { "\($0.database).\($0.table)" }) }
     }
 
     private let seen = Mutex(Seen())
@@ -112,7 +115,7 @@ package final class FilterMatches: Sendable {
         let isWanted = isInDatabase && (filter.tables.isEmpty || !tables.isEmpty)
         let found = isWanted ? filter.conditions.flatMap { $0.columns.filter { $0.index(in: map) != nil }.map(\.name) } : []
         seen.withLock { seen in
-            if seen.tables.count < Self.maxNames { seen.tables.insert("\(map.database).\(map.table)") }
+            if seen.tables.count < Self.maxNames { seen.tables.insert(TableName(database: map.database, table: map.table)) }
             if seen.databases.count < Self.maxNames { seen.databases.insert(map.database) }
             seen.fittingDatabases.formUnion(databases)
             seen.fittingTables.formUnion(tables)
@@ -165,22 +168,58 @@ package final class FilterMatches: Sendable {
         }
     }
 
-    /// A selecting pattern that matches no table with row changes, and none that exists or has existed; nil if there is none. A pattern with a wildcard
-    /// may be meant to match nothing at times.
+    /// Checks the names of tables and databases after everything was read. With a misspelt name, a result would look complete.
     ///
-    /// - Parameter hasTable: whether the schema has a table for which a condition holds.
-    package func misspeltSelection(
-        in filter: RowFilter, hasTable: ((_ database: String, _ table: String) -> Bool) -> Bool
-    ) -> (option: String, pattern: String)? {
-        let (databases, tables) = seen.withLock { ($0.fittingDatabases, $0.fittingTables) }
-        func isName(_ text: String) -> Bool { !text.contains { $0 == "*" || $0 == "?" } }
-        for pattern in filter.databases where !databases.contains(pattern) && isName(pattern.text) {
-            if !hasTable({ database, _ in pattern.matches(database.utf8) }) { return ("--database", pattern.text) }
+    /// - Parameters:
+    ///   - tableOption: the option with the names of tables.
+    ///   - schema: shows that a name is right although its table has no changes; nil if there is none.
+    /// - Throws: `usage` if a selecting name matches nothing, or if an excluding one only resembles a selected table.
+    package func checkNames(
+        in filter: RowFilter, tableOption: String = "--table",
+        schema: (source: String, hasTable: ((_ database: String, _ table: String) -> Bool) -> Bool)?
+    ) throws(ToolError) {
+        let seen = seen.withLock { $0 }
+        func exists(_ pattern: Glob) -> Bool { schema?.hasTable { database, _ in pattern.matches(database.utf8) } == true }
+        func exists(_ pattern: TablePattern) -> Bool { schema?.hasTable(pattern.matches(database:table:)) == true }
+        func check(_ patterns: [(text: String, matches: Bool)], of option: String, _ noun: String, _ names: Set<String>) throws(ToolError) {
+            // A pattern with a wildcard may be meant to match nothing at times, if another one selects something.
+            let selectsSome = patterns.contains(where: \.matches)
+            guard let text = patterns.first(where: { !$0.matches && !(selectsSome && $0.text.contains { "*?".contains($0) }) })?.text
+            else { return }
+            throw ToolError(
+                .usage, file: option,
+                "'\(text)' matches no \(noun) with row changes in the selected transactions"
+                    + (schema.map { ", and no \(noun) of \($0.source)" } ?? "") + Self.advice(text, names),
+                hint: schema == nil ? "if the name is right, omit it, or confirm it with --schema" : nil)
         }
-        for pattern in filter.tables where !tables.contains(pattern) && isName(pattern.text) {
-            if !hasTable(pattern.matches(database:table:)) { return ("--table", pattern.text) }
+        let hasStatement = hasStatement.load(ordering: .relaxed)
+        let databases = filter.databases.map { ($0.text, hasStatement || seen.fittingDatabases.contains($0) || exists($0)) }
+        try check(databases, of: "--database", "database", seen.databases)
+        try check(filter.tables.map { ($0.text, seen.fittingTables.contains($0) || exists($0)) }, of: tableOption, "table", seen.tableNames)
+
+        // An excluded table often has no changes, so only a similar name shows a mistake.
+        var selected = seen
+        selected.tables = seen.tables.filter { filter.wants(database: $0.database, table: $0.table) }
+        func check(excluding patterns: [String], of option: String, _ names: Set<String>) throws(ToolError) {
+            for text in patterns.prefix(Self.maxListed) {
+                // Tables such as log_1 and log_2, or short names in one database, resemble each other without a mistake.
+                let (letters, last) = (text.filter { !$0.isNumber }, Self.lastName(text))
+                let similar = Self.names(like: text, in: names).filter { name in
+                    !Self.names(like: last, in: [Self.lastName(name)]).isEmpty
+                        && Self.lastName(name).filter { !$0.isNumber } != Self.lastName(letters) || Self.lastName(name) == last
+                }
+                guard let similar = similar.min() else { continue }
+                throw ToolError(
+                    .usage, file: option, "'\(text)' excludes nothing, but resembles \(similar), which has selected changes",
+                    hint: "correct the name, or omit it")
+            }
         }
-        return nil
+        let (rows, statements) = (seen.excludingRows, seen.excludingStatements)
+        let idleDatabases = filter.excludedDatabases.filter { !rows.databases.contains($0) && !statements.databases.contains($0) }
+        try check(
+            excluding: idleDatabases.filter { !exists($0) }.map(\.text), of: "--exclude-database", Set(selected.tables.map(\.database)))
+        let idleTables = filter.excludedTables.filter { !rows.tables.contains($0) && !statements.tables.contains($0) }
+        try check(excluding: idleTables.filter { !exists($0) }.map(\.text), of: "--exclude-table", selected.tableNames)
     }
 
     /// Notes for the user after everything was read: names that match nothing, and rows that nearly match the conditions.
@@ -193,7 +232,7 @@ package final class FilterMatches: Sendable {
             notes += Self.notes(on: databases.map(\.text), of: "--database", "database", seen.databases)
             // If no database matches, no table does.
             let tables = databases.isEmpty ? filter.tables.filter { !seen.fittingTables.contains($0) } : []
-            notes += Self.notes(on: tables.map(\.text), of: tableOption, "table", seen.tables)
+            notes += Self.notes(on: tables.map(\.text), of: tableOption, "table", seen.tableNames)
             if notes.isEmpty, !filter.threads.isEmpty, !hasThread.load(ordering: .relaxed) {
                 notes.append("--thread \(filter.threads.sorted().map(String.init).joined(separator: ", ")) selects nothing")
             }
@@ -206,7 +245,7 @@ package final class FilterMatches: Sendable {
             let idleDatabases = filter.excludedDatabases.filter { !rows.databases.contains($0) && !statements.databases.contains($0) }
             notes += Self.notes(on: idleDatabases.map(\.text), of: "--exclude-database", "database", seen.databases)
             let idleTables = filter.excludedTables.filter { !rows.tables.contains($0) && !statements.tables.contains($0) }
-            notes += Self.notes(on: idleTables.map(\.text), of: "--exclude-table", "table", seen.tables)
+            notes += Self.notes(on: idleTables.map(\.text), of: "--exclude-table", "table", seen.tableNames)
             notes += seen.limits.sorted { $0.key.rawValue < $1.key.rawValue }.map(\.value)
             for (name, columns) in seen.lacking.sorted(by: { $0.key < $1.key }) where seen.comparable.contains(name) {
                 notes.append(
@@ -251,20 +290,27 @@ package final class FilterMatches: Sendable {
 
     /// The names that a pattern may mean, or else some of the existing names.
     private static func advice(_ pattern: String, _ names: Set<String>) -> String {
+        let similar = Self.names(like: pattern, in: names)
+        let listed = list((similar.isEmpty ? names : similar).sorted(), "")
+        return (pattern.contains("%") ? "; the wildcards are * and ?" : "")
+            + (listed.isEmpty ? "" : similar.isEmpty ? "; available: \(listed)" : "; did you mean \(listed)?")
+    }
+
+    /// A name without its database.
+    private static func lastName(_ name: String) -> String { String(name.split(separator: ".", maxSplits: 1).last ?? "") }
+
+    /// The names that a pattern may mean.
+    private static func names(like pattern: String, in names: Set<String>) -> Set<String> {
         let wanted = pattern.lowercased().filter { $0 != "`" }
-        let isSQLPattern = wanted.contains("%")
         let glob = Glob(wanted.replacing("%", with: "*"))
         let maxDistance = min(2, (wanted.count + 1) / 3)
         let isName = wanted.count <= maxNameCharacters
-        let similar = names.filter { name in
+        return names.filter { name in
             let name = name.lowercased()
-            let last = String(name.split(separator: ".", maxSplits: 1).last ?? "")
+            let last = lastName(name)
             return glob.matches(name.utf8) || glob.matches(last.utf8)
                 || isName && min(distance(wanted, name), distance(wanted, last)) <= maxDistance
         }
-        let listed = list((similar.isEmpty ? names : similar).sorted(), "")
-        return (isSQLPattern ? "; the wildcards are * and ?" : "")
-            + (listed.isEmpty ? "" : similar.isEmpty ? "; available: \(listed)" : "; did you mean \(listed)?")
     }
 
     /// The number of characters to change, remove or add to make one name of the other.

@@ -20,6 +20,8 @@ package struct TransactionMatches {
     private var hasSelected = false
     /// Takes all transactions, too; nil if nobody asks.
     package var coverage: Coverage?
+    /// Takes all transactions, too.
+    package var gaps: InputGaps = InputGaps()
 
     package init(_ filter: TransactionFilter) {
         self.filter = filter
@@ -29,6 +31,7 @@ package struct TransactionMatches {
     /// Takes a transaction of the input.
     package mutating func take(_ transaction: TransactionHead, isSelected: Bool) {
         coverage?.take(transaction, isSelected: isSelected)
+        gaps.take(transaction)
         if namesGTIDs {
             if let gtid = transaction.gtid { gtids.insert(gtid) }
             if let gtid = transaction.mariaDBGTID { mariaDBGTIDs.insert(gtid) }
@@ -52,6 +55,7 @@ package struct TransactionMatches {
             else { return false }
         }
         coverage?.take(mark)
+        gaps.take(mark.gtids, committed: times)
         if namesGTIDs { gtids.formUnion(mark.gtids) }
         for server in mark.serverIDs { take(server: server) }
         take(time: times.lowerBound)
@@ -60,7 +64,10 @@ package struct TransactionMatches {
     }
 
     /// Takes transactions of the input that were left out because they do not matter.
-    package mutating func take(omitted: GTIDSet) { if namesGTIDs { gtids.formUnion(omitted) } }
+    package mutating func take(omitted: GTIDSet) {
+        gaps.take(omitted, committed: nil)
+        if namesGTIDs { gtids.formUnion(omitted) }
+    }
 
     private mutating func take(server: UInt32) {
         if filter.wants(serverID: server) {
@@ -76,16 +83,31 @@ package struct TransactionMatches {
         latest = max(latest, time)
     }
 
-    /// What `--gtid` or `--since` selects and the input does not have; nil if all is found.
-    package var unfound: (option: String, reason: String)? {
-        let missing = Self.text(
+    /// The transactions of `--gtid` that are neither excluded nor found; empty if there are none.
+    private var absentGTIDs: String {
+        Self.text(
             (filter.included ?? GTIDSet()).subtracting(gtids).subtracting(filter.excluded ?? GTIDSet()),
             (filter.includedMariaDB ?? MariaDBGTIDSet()).subtracting(mariaDBGTIDs).subtracting(filter.excludedMariaDB ?? MariaDBGTIDSet()))
-        if !missing.isEmpty { return ("--gtid", "\(missing) was not found in any input") }
-        guard filter.since != nil, !hasSelected, !hasTime else { return nil }
-        return (
-            "--since", earliest <= latest ? reasonsForNothing(isKnown: false).joined(separator: "; ") : "the inputs have no transactions"
-        )
+    }
+
+    private static let inputAdvice: String =
+        "add the missing binlog files, or specify the server as the input; an archive does not have the last few seconds"
+
+    /// Checks that the inputs have all transactions of `--gtid`, after everything was read.
+    ///
+    /// - Throws: `usage` if one is absent.
+    package func checkGTIDs() throws(ToolError) {
+        guard case let absent = absentGTIDs, !absent.isEmpty else { return }
+        throw ToolError(.usage, file: "--gtid", "\(absent) was not found in any input", hint: "check the GTID, or \(Self.inputAdvice)")
+    }
+
+    /// Checks that the inputs have a transaction in the range that begins at `--since`, after everything was read.
+    ///
+    /// - Throws: `usage` if they have none.
+    package func checkTimes() throws(ToolError) {
+        guard filter.since != nil, !hasSelected, !hasTime else { return }
+        let reason = earliest <= latest ? reasonsForNothing(isKnown: false).joined(separator: "; ") : "the inputs have no transactions"
+        throw ToolError(.usage, file: "--since", reason, hint: "check the time and time zone, or \(Self.inputAdvice)")
     }
 
     /// Notes for the user after everything was read.
@@ -98,11 +120,8 @@ package struct TransactionMatches {
         var notes: [String] = []
         if filter.included != nil || filter.includedMariaDB != nil {
             let (mysql, mariaDB) = (filter.included ?? GTIDSet(), filter.includedMariaDB ?? MariaDBGTIDSet())
-            let missing = Self.text(
-                mysql.subtracting(gtids).subtracting(filter.excluded ?? GTIDSet()),
-                mariaDB.subtracting(mariaDBGTIDs).subtracting(filter.excludedMariaDB ?? MariaDBGTIDSet()))
             if mysql.isEmpty, mariaDB.isEmpty { notes.append("--gtid is empty, so it selects nothing") }
-            if !missing.isEmpty { notes.append("--gtid \(missing) was \(place)") }
+            if case let absent = absentGTIDs, !absent.isEmpty { notes.append("--gtid \(absent) was \(place)") }
         }
         if !hasSelected, earliest <= latest { notes += reasonsForNothing(isKnown: !notes.isEmpty) }
         if filter.excluded != nil || filter.excludedMariaDB != nil {
@@ -133,7 +152,7 @@ package struct TransactionMatches {
         return reasons.isEmpty && !isKnown ? ["the filters select no transaction"] : reasons
     }
 
-    static func text(_ mysql: GTIDSet, _ mariaDB: MariaDBGTIDSet) -> String {
+    static func text(_ mysql: GTIDSet, _ mariaDB: MariaDBGTIDSet = MariaDBGTIDSet()) -> String {
         let text = ["\(mysql)", "\(mariaDB)"].filter { !$0.isEmpty }.joined(separator: ",")
         return text.count > maxShownCharacters ? text.prefix(maxShownCharacters) + "…" : text
     }

@@ -34,8 +34,6 @@ package final class ArchiveInput: Sendable {
     let estimatedBytes: UInt64
     /// The missing first segments, if they are an error. It is thrown after the other segments were read.
     let missingBeginning: ArchiveError?
-    /// Whether the filter may select transactions from before the archive. That was logged.
-    package let truncatesSelection: Bool
     /// An error of the search for definitions. The next pass may not meet it, and would then use wrong definitions.
     let earlierFailure = Mutex<ToolError?>(nil)
 
@@ -62,7 +60,6 @@ package final class ArchiveInput: Sendable {
             }
             if objects.count > margin { first = max(0, try Self.firstSelected(of: objects, in: end.catalog, filter) - margin) }
             let lacks = try ArchiveLacks(of: end, objects, selecting: filter, looksForFloor: !verifies)
-            truncatesSelection = lacks.truncatesSelection
             for line in lacks.lines { logLine("\(argument): \(line)") }
         } catch { throw ToolError(error) }
         if first > 0, margin > 0 { logLine("\(argument): skipping the first \(first) segments, which are much older than the selection") }

@@ -6,8 +6,6 @@ import LogStore
 /// The warnings for a reader whose timeline lacks transactions that it may want. Its result would otherwise look complete.
 struct ArchiveLacks {
     private(set) var lines: [String] = []
-    /// Whether `--since` or `--gtid` may select transactions from before the first segment.
-    private(set) var truncatesSelection = false
 
     /// - Parameters:
     ///   - objects: the closed segments.
@@ -43,7 +41,6 @@ struct ArchiveLacks {
         let wanted = filter.included?.intersection(start.executed) ?? start.executed
         if !wanted.isEmpty, filter.since != nil || filter.included != nil {
             lines.append("the selection may start before the archive, which does not contain \(wanted)")
-            truncatesSelection = true
         }
         return wanted
     }

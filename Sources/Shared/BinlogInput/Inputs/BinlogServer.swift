@@ -1,5 +1,6 @@
 import BinlogReader
 import Common
+import LogFormat
 import MySQLClient
 import MySQLWire
 
@@ -32,6 +33,7 @@ package struct BinlogServer {
     private static let clockMarginSeconds: UInt64 = 60
 
     private static let briefBufferBytes = 128 << 10
+    private static let sinceBound: String = "+since="
 
     private let credentials: Credentials
     private let tool: String
@@ -41,6 +43,17 @@ package struct BinlogServer {
 
     /// `mysql://host:port`. Messages name a file after it.
     package var address: String { "mysql://\(HostPort(host: credentials.url.host, port: credentials.url.port))" }
+
+    /// The user whose dumps a node begins at a time, which is in seconds since 1970.
+    package static func user(_ name: String, since seconds: UInt64) -> String { name + sinceBound + CompactTime.text(seconds) }
+
+    /// Whether an input is a node with such a user.
+    static func startsAtTime(_ input: String) -> Bool {
+        MySQLURL.isURL(input) && (try? MySQLURL(parsing: input))?.user.contains(sinceBound) == true
+    }
+
+    /// Whether the node chooses the beginning of a dump.
+    var startsAtTime: Bool { credentials.url.user.contains(Self.sinceBound) }
 
     private func connect(isBrief: Bool = false) throws(ToolError) -> MySQLSession {
         var options = MySQLConnection.Options()
@@ -118,7 +131,7 @@ package struct BinlogServer {
     /// The place of the last file before which a filter selects nothing; 0 if that is not known.
     package func firstFile(of names: [String], selectedBy filter: TransactionFilter) -> Int {
         // The reading itself reports errors.
-        (try? lastFile(of: names) { Self.hasNothingSelected(before: $0, filter) }) ?? 0
+        startsAtTime ? 0 : (try? lastFile(of: names) { Self.hasNothingSelected(before: $0, filter) }) ?? 0
     }
 
     private static func hasNothingSelected(before head: Head, _ filter: TransactionFilter) -> Bool {

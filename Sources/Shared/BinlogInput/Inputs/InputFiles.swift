@@ -20,8 +20,6 @@ package struct InputOptions {
     package var selection = TransactionFilter()
     /// Whether all transactions are read, also those that are not selected.
     package var readsAll = false
-    /// Whether to warn if a server's binlog begins after `--since`.
-    package var warnsOfBeginning = false
     /// Whether it is an error that a file of a data directory is missing. If not, the caller checks the directory after reading it.
     package var checksFiles = true
     /// Whether a data directory is read beyond its last commit.
@@ -55,8 +53,6 @@ package struct InputFile {
     package var bounds: LogBounds?
     /// The index of a closed segment; nil if there is none, or if the selection cannot use one.
     package var timeIndex: SegmentIndex?
-    /// Whether the file is a segment outside of its data directory. Then only the file itself shows which entries are committed.
-    package var isSingleSegment = false
     /// Waits for the next entries of a data directory; nil if the directory is not followed.
     package fileprivate(set) var growth: LogGrowth?
     /// Whether a read at the end of the file waits until the server writes more.
@@ -73,6 +69,11 @@ package struct InputFile {
 
     /// Nil unless the file is a segment of an archive.
     package var archived: ArchivedPart? { if case .archived(let part) = source { part } else { nil } }
+
+    /// When a segment was begun, in seconds since 1970; 0 if it does not record that, and nil for other files.
+    package var segmentStart: UInt64? {
+        archived?.segment.beganAt ?? (isSeekable ? StoredLog.startState(ofSegment: path)?.segmentBeganAt : nil)
+    }
 
     /// Whether the file at ``path`` can be read from any offset, and more than once. Pipes, compressed files and files of servers cannot.
     package var isSeekable: Bool {
@@ -173,10 +174,7 @@ package final class InputFiles {
         source = .file(growth?.successor)
         var file = InputFile(path, .file(growth), progress)
         file.isFollowed = options.follows
-        if options.needsExactLog, InputKind.isReadableTwice(path), let segment = try SegmentBounds.find(of: path) {
-            file.bounds = segment.bounds
-            file.isSingleSegment = segment.isItsOwn
-        }
+        if options.needsExactLog, InputKind.isReadableTwice(path) { file.bounds = try SegmentBounds.find(of: path) }
         return file
     }
 
@@ -192,12 +190,9 @@ package final class InputFiles {
         if let warning = credentials.warning { options.logLine(warning) }
         let selection = options.readsAll ? TransactionFilter() : options.selection
         var wanted = ServerBinlog.Wanted(file: url.path, included: selection.included, excluded: selection.excluded)
-        if url.path.isEmpty, options.selection.since != nil, options.selection.included == nil,
-            !options.readsAll || options.warnsOfBeginning
-        {
-            let first = firstFile(of: BinlogServer(credentials, tool: options.tool), options.selection, options)
-            // A dump by GTIDs leaves out more.
-            if !options.readsAll, selection.excluded == nil { wanted.file = first }
+        // A dump by GTIDs leaves out more.
+        if url.path.isEmpty, selection.since != nil, selection.included == nil, selection.excluded == nil {
+            wanted.file = firstFile(of: BinlogServer(credentials, tool: options.tool), selection)
         }
         var connection = MySQLConnection.Options()
         connection.programName = options.tool
@@ -207,17 +202,12 @@ package final class InputFiles {
     }
 
     /// The file in which `--since` begins; empty for the oldest one, which at a node may be in the archive.
-    private static func firstFile(of server: BinlogServer, _ selection: TransactionFilter, _ options: InputOptions) -> String {
+    private static func firstFile(of server: BinlogServer, _ selection: TransactionFilter) -> String {
         // Without the privilege for the list, all files are read.
-        guard let names = try? server.files().map(\.name), let oldest = names.first else { return "" }
+        guard !server.startsAtTime, let names = try? server.files().map(\.name), let oldest = names.first else { return "" }
         let place = server.firstFile(of: names, selectedBy: selection)
         guard place == 0 else { return names[place] }
-        guard let beginning = LogBeginning(of: server, firstFile: oldest) else { return "" }
-        guard beginning.truncates(selection) else { return oldest }
-        if options.warnsOfBeginning, let earliest = LogBeginning(of: server), earliest.truncates(selection) {
-            options.logLine("\(earliest)")
-        }
-        return ""
+        return LogBeginning(of: server, firstFile: oldest)?.isBefore(selection) == true ? oldest : ""
     }
 
     private func nextFile(of binlog: ServerBinlog, _ url: MySQLURL) throws(ToolError) -> InputFile? {

@@ -4,14 +4,10 @@ import Common
 import LogFormat
 import LogStore
 
-/// Where an input begins whose log had transactions before it. A selection that reaches further back gets only a part of its answer.
-///
-///     if let beginning = LogBeginning(ofLocal: input), beginning.cuts(filter) { warn(beginning.description) }
-package struct LogBeginning: CustomStringConvertible {
-    /// The first file.
-    package let path: String
+/// Where an input begins whose log had transactions before it.
+package struct LogBeginning {
     /// Seconds since 1970. The input has all transactions that were committed after this second.
-    package let time: UInt64
+    private let time: UInt64
     /// The transactions of MySQL before it; empty if they have no GTIDs.
     package let missing: GTIDSet
 
@@ -19,11 +15,11 @@ package struct LogBeginning: CustomStringConvertible {
     ///
     /// - Parameter name: empty for the oldest one.
     /// - Returns: nil if the log begins there, or if the file cannot be read.
-    package init?(of server: BinlogServer, firstFile name: String = "") {
+    package init?(of server: BinlogServer, firstFile name: String) {
         guard let head = try? server.head(of: name), let format = head.format,
             !head.previous.isEmpty || !head.state.isEmpty || NumberedName(head.name)?.number ?? 1 > 1
         else { return nil }
-        (path, time, missing) = ("\(server.address)/\(head.name)", UInt64(format.timestamp), head.previous)
+        (time, missing) = (UInt64(format.timestamp), head.previous)
     }
 
     /// Reads the first events of a file, or of a node's data directory.
@@ -37,7 +33,7 @@ package struct LogBeginning: CustomStringConvertible {
         guard let (time, previous) = try? Self.read(path, isSegment: base != nil) else { return nil }
         let missing = base?.executed ?? previous
         guard !missing.isEmpty || base == nil && NumberedName(ofFile: path)?.number ?? 1 > 1 else { return nil }
-        (self.path, self.time, self.missing) = (path, time, missing)
+        (self.time, self.missing) = (time, missing)
     }
 
     /// Reads the first segment of an archive.
@@ -47,7 +43,7 @@ package struct LogBeginning: CustomStringConvertible {
         guard let start = try? (archive.end.catalog.firstSegment()?.segment ?? archive.end.tails.first?.segment)?.startState,
             !start.executed.isEmpty
         else { return nil }
-        (path, time, missing) = (archive.argument, min(archive.firstSecond ?? start.segmentBeganAt, CompactTime.latest), start.executed)
+        (time, missing) = (min(archive.firstSecond ?? start.segmentBeganAt, CompactTime.latest), start.executed)
     }
 
     /// The time of a binlog file is that of its first event. A segment has the first event of a server's file, which is older.
@@ -72,15 +68,6 @@ package struct LogBeginning: CustomStringConvertible {
         return time.map { ($0, GTIDSet()) }
     }
 
-    /// Whether a filter may select transactions before the input. One without `--since` and `--gtid` asks only for what is there.
-    package func truncates(_ filter: TransactionFilter) -> Bool {
-        if let included = filter.included { return !included.intersection(missing).isEmpty }
-        return filter.includedMariaDB == nil && filter.since.map { $0 / 1_000_000 <= time } == true
-    }
-
-    package var description: String {
-        var sink = ByteSink(capacity: 32)
-        sink.append(secondsSince1970: time)
-        return "the log starts with \(path) at \(sink.string) UTC and does not contain earlier transactions"
-    }
+    /// Whether the input begins before `--since`.
+    func isBefore(_ filter: TransactionFilter) -> Bool { time < (filter.since ?? 0) / 1_000_000 }
 }

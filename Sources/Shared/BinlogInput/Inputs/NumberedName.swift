@@ -25,6 +25,14 @@ package struct NumberedName {
         return nil
     }
 
+    /// The number of files between an earlier file of the same binlog and this one; nil if `earlier` is not such a file.
+    ///
+    /// - Parameter isSameServer: whether one server wrote both files. They may be in different directories then.
+    func countOfFiles(after earlier: NumberedName, isSameServer: Bool) -> UInt64? {
+        let isSameLog = stem == earlier.stem || isSameServer && stem.split(separator: "/").last == earlier.stem.split(separator: "/").last
+        return isSameLog && number > earlier.number ? number - earlier.number - 1 : nil
+    }
+
     /// The name of the next file, with the same number of digits or one more; nil after the highest number.
     package var next: String? {
         guard number < .max else { return nil }

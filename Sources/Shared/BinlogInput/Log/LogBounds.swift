@@ -89,6 +89,10 @@ package struct LogBounds: Sendable {
         last = marks.last
         lastWhole = marks.lastWhole
         purgeFloor = marks.purgeFloor
+        guard lastWhole > visible else { return }
+        omission =
+            "\(path): the events after Raft log entry \(visible) are skipped, because only the node's data directory or the archive "
+            + "shows whether they are committed"
     }
 
     /// The bounds of an archive, which has only committed entries.

@@ -3,20 +3,15 @@ import Glibc
 import LogStore
 
 /// The entries of a segment file that may be printed if the user named the file, and not its data directory.
-package struct SegmentBounds {
-    package let bounds: LogBounds
-    /// Whether the bounds come from the file itself, because it is not in a data directory.
-    package let isItsOwn: Bool
-
+package enum SegmentBounds {
     /// Reads the bounds of the data directory that the file is in, or else those that the file itself gives. Nil if it is not a segment.
-    package static func find(of path: String) throws(ToolError) -> SegmentBounds? {
+    package static func find(of path: String) throws(ToolError) -> LogBounds? {
         guard StoredLog.isSegment(path) else { return nil }
         if let directory = dataDirectory(of: path), let log = try? StoredLog(directory: directory) {
             let next = later(than: path, in: log)?.first
-            return SegmentBounds(
-                bounds: try LogBounds.read(directory, through: next.map { $0.firstIndex - 1 } ?? .max).bounds, isItsOwn: false)
+            return try LogBounds.read(directory, through: next.map { $0.firstIndex - 1 } ?? .max).bounds
         }
-        return SegmentBounds(bounds: try LogBounds(ofSegment: path), isItsOwn: true)
+        return try LogBounds(ofSegment: path)
     }
 
     /// The segments with committed entries after the segment that the user named. Nil if the file is not in a data directory.
