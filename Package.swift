@@ -134,7 +134,7 @@ let package = Package(
         module(
             "BinlogInput", in: "Sources/Shared",
             [
-                "Archive", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "ObjectStore", "Terminal",
+                "Archive", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "ObjectStore", "Raft", "Terminal",
                 argumentParser,
             ]),
 
@@ -256,8 +256,8 @@ let package = Package(
         program(
             "binlog-inspect",
             [
-                "BinlogInput", "BinlogReader", "ClusterAPI", "ClusterSetup", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire",
-                "Terminal", "ToolArguments", argumentParser,
+                "BinlogInput", "BinlogReader", "ClusterAPI", "ClusterSetup", "Common", "Job", "LogFormat", "LogStore", "MySQLClient",
+                "MySQLWire", "Terminal", "ToolArguments", argumentParser,
             ]),
         // The command line of the job Undo.
         program(
@@ -335,7 +335,7 @@ let package = Package(
         tests(
             "FlashbackTests",
             [
-                "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal",
+                "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Raft", "Terminal",
                 "TestSupport", "ToolArguments", "Undo", "flashback", argumentParser,
             ]),
         // Each job, interrupted and repeated, with answers that were recorded from real servers.

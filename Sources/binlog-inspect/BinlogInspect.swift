@@ -2,6 +2,7 @@ import ArgumentParser
 import BinlogInput
 import Common
 import Glibc
+import Job
 import MySQLWire
 import Terminal
 import ToolArguments
@@ -264,7 +265,8 @@ struct BinlogInspect: ParsableCommand {
         LogLevel.debug.logLine(
             "reading \(cluster ?? inputs.map(Self.shown).joined(separator: ", "))", tool: "binlog-inspect", threshold: logLevel)
         if let warning = filter.timeZoneWarning { LogLevel.warning.logLine(warning, tool: "binlog-inspect", threshold: logLevel) }
-        for time in try filter.times() { LogLevel.notice.logLine(time.notice, tool: "binlog-inspect", threshold: logLevel) }
+        let times = try filter.times()
+        for time in times { LogLevel.notice.logLine(time.notice, tool: "binlog-inspect", threshold: logLevel) }
         var options = InspectOptions(verify: verify, showsUncommitted: uncommitted, threadCount: Self.threadCount)
         options.filter = try filter.transactions()
         options.barWidth = resultFile == nil ? Self.barWidth : 0
@@ -296,10 +298,11 @@ struct BinlogInspect: ParsableCommand {
         options.print.notices = WarnOnce { [logLevel] line in LogLevel.warning.logLine(line, tool: "binlog-inspect", threshold: logLevel) }
         var clusterInput: ClusterInput?
         do throws(ToolError) {
+            for time in times { try time.checkZone(asking: Dialogue(tool: "binlog-inspect").operatorQuestion) }
             var inputs = inputs
             if let cluster {
-                let node = try ClusterInput(cluster, logLevel: logLevel, logLine: options.logLine)
-                (inputs, options.passwordFile) = ([node.url], node.passwordFile ?? passwordFile)
+                let node = try ClusterInput(cluster, since: verify || !filter.gtid.isEmpty ? nil : options.filter.since, logLevel: logLevel)
+                (inputs, options.passwordFile) = ([node.url], passwordFile ?? node.passwordFile)
                 clusterInput = node
             }
             options.archives = try archive.open(
@@ -319,6 +322,7 @@ struct BinlogInspect: ParsableCommand {
             }
             let files = inputs.compactMap(InputKind.files).flatMap(\.self)
             let output = ResultFile(try OutputFile(path: resultFile, mode: OutputFile.mode(replacing: resultFile, inputs: files)))
+            options.lag = clusterInput?.lag
             try RedactedInspection.run(inputs, options, output: output)
             if let loss = options.print.loss.error { throw loss }
             try output.finish()

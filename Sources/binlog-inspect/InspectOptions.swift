@@ -25,6 +25,8 @@ struct InspectOptions {
     var passwordFile: String?
     /// The inputs that are archives.
     var archives: [String: ArchiveInput] = [:]
+    /// Why the node that is read may lack the newest transactions; nil if there is no such reason.
+    var lag: String?
     /// Lets another thread end the waiting.
     var stopper = Stopper()
     /// Counts the bytes that were read.

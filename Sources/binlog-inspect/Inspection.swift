@@ -51,11 +51,9 @@ struct Inspection: ~Copyable {
     /// Whether it was noted that the current file has events of a transaction whose beginning was not read.
     private var hasNotedRest = false
     private var matches: TransactionMatches
-    private let lag: String?
 
-    /// - Parameter lag: why the node that is read may lack the newest transactions; nil if there is no such reason.
-    init(of arguments: [String], _ options: InspectOptions, output: ResultFile, lag: String? = nil) {
-        (self.options, self.lag) = (options, lag)
+    init(of arguments: [String], _ options: InspectOptions, output: ResultFile) {
+        self.options = options
         self.output = output
         inputs = InputList(arguments, options)
         limits = InputLimits(inputs, options)
@@ -142,8 +140,8 @@ struct Inspection: ~Copyable {
     /// Judges the gaps at the end of the inputs.
     private mutating func judgeLastGaps() throws(ToolError) {
         // A server has the newest transactions, even if it is not the last input.
-        let readsToEnd = !options.follows && options.stopPosition == nil && (lag != nil || !hasServer)
-        matches.gaps.finish(selecting: readsToEnd && (options.asks || options.needsCompleteInputs) ? options.filter : nil, lag: lag)
+        let readsToEnd = !options.follows && options.stopPosition == nil && (options.lag != nil || !hasServer)
+        matches.gaps.finish(selecting: readsToEnd && (options.asks || options.needsCompleteInputs) ? options.filter : nil, lag: options.lag)
         try judgeGaps()
     }
 

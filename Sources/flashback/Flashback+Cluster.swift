@@ -30,7 +30,7 @@ extension Flashback {
         var nodes: [MySQLURL] = []
         for port in ports {
             guard var url = try? MySQLURL(parsing: "mysql://@\(port)").completed(by: tls) else { continue }
-            url.user = "\(ClusterAccess.replicaUser)+since=\(CompactTime.text(seconds))"
+            url.user = BinlogServer.user(ClusterAccess.replicaUser, since: seconds)
             nodes.append(url)
         }
         return ClusterLog(

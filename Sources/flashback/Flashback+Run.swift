@@ -19,7 +19,7 @@ extension Flashback {
         let times = try filter.times()
         let code: ExitCode
         do throws(ToolError) {
-            try job.confirm(times, mayAsk: !target.yes)
+            try job.confirm(times)
             // --old-schema describes the beginning of the inputs, so no segment may be left out.
             let selection = oldSchema == nil ? job.engine.transactions : TransactionFilter()
             job.engine.archives = try archive.open(inputs, selecting: selection, logLine: notice)
@@ -72,7 +72,6 @@ extension Flashback {
     private func job() throws -> UndoJob {
         let dialogue = Dialogue(tool: "flashback", logLevel: logLevel, isDryRun: target.dryRun, isConfirmed: target.yes)
         var job = UndoJob(try engine(), inputs: inputs.isEmpty && target.wholeRows ? [target.url ?? ""] : inputs, dialogue: dialogue)
-        job.needsWholePeriod = target.wholeRows
         job.target = target.settings
         job.repairSettings = target.repairSettings
         job.outputFile = outputFile

@@ -295,19 +295,6 @@ import Testing
         #expect(refusal { try altering.check(systemTimeZone: "CET") }.contains("time zone is UTC but the primary's is CET"))
     }
 
-    @Test("a time without a zone is refused if only UTC puts a DROP before the cut")
-    func timeWithoutZone() throws {
-        let dropping = try forecast(["DROP TABLE orders"])
-        func refusal(_ time: String, zone: String? = nil) -> String {
-            self.refusal {
-                let berlin = try #require(Zone(named: "Europe/Berlin"))
-                try dropping.check(unconfirmed: TypedTime("1970-01-01 \(time)", option: "--until", timeZone: zone, machine: berlin))
-            }
-        }
-        #expect(refusal("11:30").contains("DROP TABLE orders"))
-        #expect(refusal("12:30") == "accepted" && refusal("11:30", zone: "UTC") == "accepted")
-    }
-
     // MARK: - MySQL 5.7
 
     @Test("MySQL 5.7 gets its own words, saves nothing, and is refused for a newer primary")

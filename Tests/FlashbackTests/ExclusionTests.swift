@@ -69,7 +69,6 @@ import Testing
                 "--exclude-gtid 00000000-0000-0001-0000-000000000002:2 matches no transaction"
             ),
             (["--server-id", "2"], "--server-id 2 matches no transaction"), (["--type", "delete"], "--type delete selects nothing"),
-            (["--since", "2020-01-01T00:00:00Z"], "no transaction was committed at 2020-01-01T00:00:00Z or later"),
             (["--stop-position", "4"], "the filters select no transaction"),
         ])
     func idle(arguments: [String], warning: String) throws {

@@ -128,7 +128,7 @@ import Testing
         Self.add(.writeRows, [[7, 1]], to: &script)
         let whole = try Self.plan(script)
         #expect(try Self.plan(script, [run: RunProgress.State(transactions: 3, undone: 0)]) == whole)
-        let gtids = "00000000-0000-0001-0000-000000000002:1-99"
+        let gtids = "00000000-0000-0001-0000-000000000002:1-4"
         #expect(try Self.plan(script, [run: RunProgress.State(transactions: 3, undone: 3)], gtids: gtids) == whole)
     }
 

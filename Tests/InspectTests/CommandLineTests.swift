@@ -52,8 +52,11 @@ import ToolArguments
         #expect(try times(["--start-datetime", text, "--stop-datetime", text]) == [local, local])
         let named = try times(["--time-zone", "-05:00", "--start-datetime", text, "--until", text])
         #expect(named == [utc + 18_000_000_000, utc + 18_000_000_000])
-        #expect(try FilterOptions.parse(["--start-datetime", text]).times().map { $0.ambiguity == nil } == [local == utc])
-        #expect(try FilterOptions.parse(["--start-datetime", text, "--time-zone", "UTC"]).times().map(\.ambiguity) == [nil])
+        func isAccepted(_ arguments: String...) throws -> Bool {
+            try FilterOptions.parse(arguments).times().allSatisfy { (try? $0.checkZone(asking: nil)) != nil }
+        }
+        #expect(try isAccepted("--start-datetime", text) == (local == utc))
+        #expect(try isAccepted("--start-datetime", text, "--time-zone", "UTC"))
         #expect(try FilterOptions.parse(["--since", text, "--time-zone", "JST"]).timeZoneWarning?.contains("Asia/Tokyo") == true)
     }
 

@@ -21,7 +21,9 @@ import Testing
 
     @Test("the session's state is saved at the beginning and restored at the end, also without changes")
     func frame() throws {
-        let nothing = try inspect([Self.full], RowFilter(databases: [Glob("nowhere")]))
+        var rows = RowFilter()
+        rows.excludedDatabases = [Glob("*")]
+        let nothing = try inspect([Self.full], rows)
         #expect(nothing.error == nil)
         let lines = nothing.lines.filter { !$0.hasPrefix("#") }
         #expect(lines.first?.hasPrefix("SET @kingbus_character_set_client=@@SESSION.character_set_client,") == true)

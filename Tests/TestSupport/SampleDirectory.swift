@@ -15,18 +15,22 @@ package final class SampleDirectory {
     /// How the upstream's events end.
     private let checksum: ChecksumAlgorithm
 
-    /// - Parameter fill: appends the entries after the segment entry with which a log begins.
+    /// - Parameters:
+    ///   - members: the names of the cluster's nodes. The directory is that of n1.
+    ///   - fill: appends the entries after the segment entry with which a log begins.
     package init(
-        checksum: ChecksumAlgorithm = .crc32, clusterID: SourceID = SourceID(high: 1, low: 2), _ fill: (SampleDirectory) throws -> Void
+        checksum: ChecksumAlgorithm = .crc32, clusterID: SourceID = SourceID(high: 1, low: 2), members: [String] = ["n1"],
+        _ fill: (SampleDirectory) throws -> Void
     ) throws {
         self.checksum = checksum
         folder = try TemporaryFolder()
         path = folder.path("data")
         state = LogState(
             clusterID: clusterID, serverID: 7, serverUUID: SourceID(high: 3, low: 4),
-            membership: Membership(members: [
-                Member(name: "n1", incarnation: 5, role: .voter, peerAddress: "a:1", mysqlAddress: "a:2", adminAddress: "a:3")
-            ]), settings: ClusterSettings(segmentSize: 1 << 20))
+            membership: Membership(
+                members: members.map {
+                    Member(name: $0, incarnation: 5, role: .voter, peerAddress: "a:1", mysqlAddress: "a:2", adminAddress: "a:3")
+                }), settings: ClusterSettings(segmentSize: 1 << 20))
         // Without an upstream a log has checksums.
         if checksum == .none { state.formatDescription = Self.description(checksum) }
         try appendSegment()

@@ -122,21 +122,8 @@ package struct Dialogue: Sendable {
         return true
     }
 
-    /// Asks about something that may be a mistake, such as a time without a zone. With `--yes` or without a terminal, it only warns.
-    ///
-    /// - Parameter warning: a sentence without a full stop; nil for none.
-    /// - Returns: whether a person has answered yes.
-    /// - Throws: `failure` if the user declines.
-    @discardableResult
-    package func confirm(warning: String?) throws(ToolError) -> Bool {
-        guard let warning else { return false }
-        guard hasTerminal, !isConfirmed else {
-            warn(warning)
-            return false
-        }
-        try confirm(warning)
-        return true
-    }
+    /// Asks a question that only an operator may answer, such as the meaning of a time; nil with `--yes`, and unless ``canAsk``.
+    package var operatorQuestion: ((String) -> Bool)? { canAsk && !isConfirmed ? { agrees(to: $0.onOneLine) } : nil }
 
     /// Prints a sentence, and asks whether to go on. Call it only if ``hasTerminal``.
     ///

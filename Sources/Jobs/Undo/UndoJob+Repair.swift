@@ -35,9 +35,7 @@ extension UndoJob {
     ///
     /// - Throws: `usage` if the filters select nothing.
     private func list(_ log: RepairLog, on server: Target) throws(ToolError) -> RepairList {
-        try log.checkBeginning()
         let found = try log.examine(engine)
-        try log.checkBeginning(of: found.plan)
         try found.undo.checkSelection()
         let candidates = try candidates(in: found, on: server)
         if let candidates {

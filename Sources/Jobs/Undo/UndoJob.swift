@@ -36,8 +36,6 @@ package struct UndoJob {
     package var repairSettings = RepairSettings()
     /// Where a repair reads the log, in the place of its inputs; nil without `--cluster`.
     package var clusterLog: ClusterLog?
-    /// Whether ``UndoMode/apply`` with `--yes` refuses an input that begins after `--since`, as a repair does.
-    package var needsWholePeriod: Bool = false
     /// The file for SQL or a binlog; nil for stdout.
     package var outputFile: String?
     /// Whether ``UndoMode/check`` prints JSON.
@@ -103,8 +101,6 @@ package struct UndoJob {
     /// Checks, writes, applies or verifies.
     private func run(on server: Target?) throws(ToolError) -> Outcome {
         var undo = engine
-        let log: RepairLog? = if let server, needsWholePeriod, dialogue.isConfirmed { try RepairLog(of: self, on: server) } else { nil }
-        try log?.checkBeginning()
         if let server, mode == .apply { undo.runs = try RunProgress.all(on: server) }
         if let kept = try keptTransactions?() {
             undo.transactions.excluded = kept.gtids
@@ -115,7 +111,8 @@ package struct UndoJob {
         // Obstacles to SQL output, such as triggers, do not prevent a comparison.
         if mode.comparesRows { undo.output = .binlog }
         let (plan, verdict) = try undo.examine(inputs)
-        try log?.checkBeginning(of: plan)
+        // A statement that cannot be undone may be the only change of a table.
+        if verdict.outcome == .reversible { try undo.checkSelection() }
         logLine(verdict)
         if mode != .check, let advice = VerdictText.advice(verdict, isOfErrant: undo.mustBeTail) { logLine(.error, advice) }
         guard verdict.outcome == .reversible else { return Outcome(verdict.outcome) }
@@ -141,7 +138,6 @@ package struct UndoJob {
     private func apply(_ log: ExaminedLog, on server: Target) throws(ToolError) -> Outcome {
         let (plan, undo) = (log.plan, log.undo)
         try announce(plan, undo)
-        try undo.checkSelection()
         let job = try ApplyJob(undo, plan, on: server, isDryRun: dialogue.isDryRun, logLine: logLine)
         guard job.obstacles.isEmpty else { return refuse(job.obstacles) }
         try checkTransactionsAreWhole(in: log, on: server)
@@ -153,7 +149,6 @@ package struct UndoJob {
     }
 
     private func verify(_ plan: Plan, _ undo: UndoEngine, on server: Target) throws(ToolError) -> Outcome {
-        try undo.checkSelection()
         let (obstacles, isUndecided) = try undo.verify(plan, on: server, report: { print($0.onOneLine) }, logLine: logLine)
         return obstacles.isEmpty ? .done : refuse(obstacles, as: isUndecided ? .undecidable : .irreversible)
     }

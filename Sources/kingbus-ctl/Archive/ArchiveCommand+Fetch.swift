@@ -85,7 +85,7 @@ extension ArchiveCommand {
             if let warning = TypedTime.warning(forTimeZone: timeZone) {
                 LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: connection.logLevel)
             }
-            for time in typed { time.report(connection) }
+            for time in typed { try time.confirm(connection) }
             var files: [FetchedFile] = []
             let input = try ArchiveInput(url, try access.store(at: url), selecting: filter, margin: 0) {
                 LogLevel.warning.logLine($0, tool: "kingbus-ctl", threshold: connection.logLevel)

@@ -1,5 +1,7 @@
 import ArgumentParser
 import BinlogInput
+import Common
+import Job
 import Terminal
 
 extension TypedTime {
@@ -11,8 +13,13 @@ extension TypedTime {
         do { try self.init(text, option: option, timeZone: timeZone) } catch { throw ValidationError("\(error)") }
     }
 
-    /// Prints on stderr how the time was understood. It prints nothing with `--output json`, since scripts then read errors from there.
-    func report(_ connection: ConnectionOptions) {
+    /// Prints on stderr how the time was understood, and checks that it has only one meaning. It prints nothing with `--output json`, since
+    /// scripts then read errors from there.
+    ///
+    /// - Parameter isConfirmed: `--yes`.
+    /// - Throws: `usage` if the time has two meanings, and no operator confirms one.
+    func confirm(_ connection: ConnectionOptions, isConfirmed: Bool = false) throws(ToolError) {
         if connection.output == .table { LogLevel.notice.logLine(notice, tool: "kingbus-ctl", threshold: connection.logLevel) }
+        try checkZone(asking: Dialogue(tool: "kingbus-ctl", isConfirmed: isConfirmed).operatorQuestion)
     }
 }

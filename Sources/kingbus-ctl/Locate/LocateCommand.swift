@@ -94,7 +94,7 @@ struct LocateCommand: LogCommand {
     func run(_ log: LogSource) async throws(ToolError) -> CtlOutcome {
         let (target, listing, time): (LocateTarget, LocateListing?, TypedTime?)
         do { (target, listing, time) = try request() } catch { throw ToolError(.usage, error.message) }
-        time?.report(connection)
+        try time?.confirm(connection)
         let answer = try await log.client.locate(target, after: after, listing: listing)
         let point = try answer.decoded()
         if time != nil { try point.checkTimeIsRetained(gtidOption: "--gtid") }

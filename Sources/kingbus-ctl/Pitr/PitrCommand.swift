@@ -119,7 +119,7 @@ struct PitrCommand: LogCommand {
     func run(_ source: LogSource) async throws(ToolError) -> CtlOutcome {
         let time: TypedTime?
         do { time = try self.time() } catch { throw ToolError(.usage, "\(error)") }
-        time?.report(connection)
+        try time?.confirm(connection, isConfirmed: yes)
         var dialogue = connection.dialogue
         (dialogue.isDryRun, dialogue.isConfirmed) = (isDryRun, yes)
         let mysql = MySQLSession(try server.connect(logLevel: connection.logLevel)) { error, _ in ToolError(server: error) }

@@ -133,7 +133,7 @@ struct RestoreCommand: LogCommand {
     }
 
     func run(_ log: LogSource) async throws(ToolError) -> CtlOutcome {
-        time?.report(connection)
+        try time?.confirm(connection, isConfirmed: confirmation.yes)
         let request = RestoreRequest(
             tables: tables, excluded: exclude, backup: backup, claims: claims.claims, dump: dump, keep: keep, before: before, time: time,
             zone: zone,

@@ -36,7 +36,7 @@ final class ScriptedUser: Sendable {
         let dialogue = ScriptedUser(answers: []).dialogue(isInBackground: true)
         #expect(try await Removal(needsYes: false).run(in: dialogue) == "removed")
         #expect(await #expect(throws: ToolError.self) { try await Removal().run(in: dialogue) }?.code == .failure)
-        #expect(throws: ToolError.self) { try dialogue.confirm(warning: "14:05 has no zone") }
+        #expect(dialogue.operatorQuestion == nil)
     }
 
     @Test func `a job is done after a yes, and the question names the cluster`() async throws {
@@ -71,11 +71,10 @@ final class ScriptedUser: Sendable {
         #expect(user.output == "would do: Removes cdc\n{\"would_do\":\"Removes cdc\"}\n")
     }
 
-    @Test func `a possible mistake is only a warning with --yes`() throws {
+    @Test func `--yes does not answer a question for an operator`() {
         let user = ScriptedUser(answers: ["y"])
-        #expect(try !user.dialogue(isConfirmed: true).confirm(warning: "14:05 is in UTC"))
-        #expect(user.error == "tool: 14:05 is in UTC\n")
-        #expect(try user.dialogue().confirm(warning: "14:05 is in UTC"))
+        #expect(user.dialogue(isConfirmed: true).operatorQuestion == nil)
+        #expect(user.dialogue().operatorQuestion?("Do you mean UTC?") == true)
     }
 
     @Test func `a question is repeated until its answer is understood`() {

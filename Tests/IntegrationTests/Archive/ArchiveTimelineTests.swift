@@ -54,7 +54,7 @@ extension IntegrationTests {
             for (number, warns) in [(2, true), (5, false)] as [(UInt64, Bool)] {
                 let since = "\(WrittenArchive.time(of: number))"
                 let result = try await written.run("flashback", "--output", "binlog", "--since", since, written.place.url)
-                #expect(result.errors.contains("before the archive") == warns, "\(result.errors)")
+                #expect(result.errors.contains("before the archive") == warns && result.status == .code(warns ? 64 : 0), "\(result.errors)")
             }
         }
 

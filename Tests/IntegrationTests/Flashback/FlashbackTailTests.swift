@@ -38,7 +38,7 @@ extension IntegrationTests {
             #expect(try await primary.flashbackSums(of: ["t"]) == replica.flashbackSums(of: ["t"]))
 
             // Segments that are named one by one are read up to the same entry as their directory.
-            let data = cluster.nodes[0].dataDirectory
+            let data = try await cluster.waitForLeader().dataDirectory
             let whole = try await Self.flashback(["--check", "--output", "binlog", "--type", "insert,update,delete", data])
             let segments = try FileManager.default.contentsOfDirectory(atPath: "\(data)/segments").sorted()
             let alone = try await Self.flashback(

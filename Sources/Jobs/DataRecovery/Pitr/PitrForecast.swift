@@ -22,17 +22,6 @@ struct PitrForecast {
         try checkXA()
     }
 
-    /// Checks that no DROP or TRUNCATE is applied only because a time was read in UTC.
-    func check(unconfirmed time: TypedTime) throws(ToolError) {
-        guard let other = time.alternative,
-            let removal = analysis.removals.first(where: { $0.statement.microseconds >= other.microseconds })
-        else { return }
-        throw .refusal(
-            "\(time.typed) is interpreted as \(time.understood), so \(removal.statement.shown) would be applied,"
-                + " although it ran at or after \(other.understood)",
-            "specify --time-zone \(other.timeZone) for this host's time zone, or --time-zone UTC")
-    }
-
     /// Checks that the server has all tables that are known to belong to its backup.
     ///
     /// - Parameter isPrimaryCaseSensitive: whether `Orders` and `orders` are two tables there.

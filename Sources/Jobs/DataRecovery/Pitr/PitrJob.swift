@@ -17,7 +17,6 @@ package struct PitrJob: PlannedJob {
     private let mysql: MySQLSession
     private let client: AdminClient
     private let nodes: PitrNodes
-    private let time: TypedTime?
     private let plan: PitrPlan
     private let report: PitrReport
     private let events: ScheduledEvents
@@ -84,7 +83,7 @@ package struct PitrJob: PlannedJob {
             report.add(forecast.analysis, statements: plan.beginning(from: node, user: nodes.user, password: nil))
             replay = (node, forecast)
         }
-        (self.mysql, self.client, self.nodes, time) = (mysql, client, nodes, request.time)
+        (self.mysql, self.client, self.nodes) = (mysql, client, nodes)
         (self.plan, self.report, self.events) = (plan, report, events)
     }
 
@@ -96,14 +95,10 @@ package struct PitrJob: PlannedJob {
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
         dialogue.show(text: report.recoveryPointText)
-        guard let replay, !dialogue.isDryRun else {
+        guard replay != nil, !dialogue.isDryRun else {
             try dialogue.print(result: report) { plan.isAtRecoveryPoint ? "" : report.statementText }
-            if !plan.isAtRecoveryPoint, let warning = time?.ambiguity { dialogue.warn(warning) }
             return false
         }
-        // One question is enough.
-        if try dialogue.confirm(warning: time?.ambiguity) { return true }
-        if let time { try replay.forecast.check(unconfirmed: time) }
         return try dialogue.allows(
             "Makes \(mysql.endpoint) read-only, and applies \(Wording.transactions(report.transactions)) to it", needsYes: false)
     }

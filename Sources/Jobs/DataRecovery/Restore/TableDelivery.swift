@@ -31,7 +31,6 @@ struct TableDelivery {
             try dialogue.print(result: planned) { (change.map { "would do: \($0.onOneLine)\n" } ?? "") + "Nothing was changed.\n" }
             return false
         }
-        try dialogue.confirm(warning: request.time?.ambiguity)
         guard let change else { return true }
         return try dialogue.allows(change)
     }

@@ -16,8 +16,6 @@ struct Plan {
     var inexactStatements: [TableName: Set<String>] = [:]
     /// Likewise, the tables with deleted rows and a later column whose value for those rows only an SQL expression can give.
     var filledBySQL: Set<TableName> = []
-    /// The time at which the first file was begun, in seconds since 1970; nil unless it names earlier GTIDs of MySQL.
-    var lateBeginning: UInt64?
     /// See ``LaterLog/isOfCopy``.
     var isForCopy = false
     /// Whether a transaction is undone that a run of flashback has made.

@@ -24,28 +24,6 @@ extension Preflight {
         for file in files { _ = try read(file) }
     }
 
-    /// - Throws: `usage` if selected transactions are not in the inputs. The exit code must not say that they are undone.
-    mutating func checkIsFound() throws(ToolError) {
-        guard !options.mustBeTail else { return }
-        let inputs = "add the missing binlog files, or specify the server as the input; an archive does not have the last few seconds"
-        if let count = options.positions?.count, positionCount < count {
-            throw ToolError(
-                .usage, file: "--position", "the inputs have no transaction at \(count - positionCount) of the \(count) positions",
-                hint: inputs)
-        }
-        if let missed = planner.firstMissed, options.transactions.included == nil {
-            let reason = "the filters also match changes on the server after the end of the inputs (first: \(missed))"
-            // Without an end or a thread, the selection ends with the inputs.
-            guard options.transactions.until == nil, !planner.selectsThreads else {
-                throw ToolError(.usage, file: "the inputs", reason, hint: "\(inputs). To exclude these changes, set --until before them")
-            }
-            if options.transactions.since != nil { planner.verdict.warn("\(reason); they are not undone") }
-        }
-        // A repair has its own message for an empty selection.
-        guard let (option, reason) = matches.unfound, option == "--gtid" || options.mode != .repair else { return }
-        throw ToolError(.usage, file: option, reason, hint: option == "--since" ? "check the time and time zone, or \(inputs)" : inputs)
-    }
-
     // MARK: - A rewind
 
     /// Whether the event that the reader is at changes rows or tables. A GRANT, a FLUSH or an empty transaction does not.

@@ -33,7 +33,7 @@ struct Preflight: ~Copyable {
     private(set) var positionCount = 0
     /// Whether the open transaction is left to ``later``. A node's log has got it after its definitions were read.
     private var isLeftOut = false
-    private(set) var matches: TransactionMatches
+    var matches: TransactionMatches
     /// The last input, if it is a file that may have others beside it.
     private var lastFile: String?
     /// Counts the bytes that were read.
@@ -58,6 +58,8 @@ struct Preflight: ~Copyable {
     mutating func read(_ input: String, from start: UInt64, to stop: UInt64?, _ inputs: SeekableInputs) throws(ToolError) {
         self.start = start
         self.stop = stop
+        matches.gaps.begin(input: input)
+        if start > 0 { matches.gaps.skipToNextFile() }
         let file = InputKind(of: input) != .directory && FileIdentity(input) != nil ? input : nil
         if let file { takeDefinitions(before: file) }
         lastFile = file
@@ -98,7 +100,7 @@ struct Preflight: ~Copyable {
             after: lastFile, before: next, named: order.nextFile?.name, into: planner.definitions, meter: laterMeter)
         laterMeter?.end()
         planner.definitions = read.log
-        // ``InputOrder`` reports files that are missing between two inputs.
+        // ``InputGaps`` reports files that are missing between two inputs.
         if next == nil { planner.definitionGap = read.gap }
     }
 
@@ -107,13 +109,8 @@ struct Preflight: ~Copyable {
     /// - Returns: Whether the log continues in the next file.
     mutating func read(_ file: SeekableInput) throws(ToolError) -> Bool {
         let path = file.path
-        if file.isSingleSegment {
-            planner.verdict.warn(
-                "\(path) is a segment of the cluster log outside of its node's data directory: only the transactions that the file "
-                    + "itself marks as committed are read")
-        } else if let omission = file.bounds?.omission {
-            planner.verdict.warn(omission)
-        }
+        if let omission = file.bounds?.omission { planner.verdict.warn(omission) }
+        if !isInLater { matches.gaps.begin(file: path, segmentStart: file.segmentStart, omission: file.bounds?.omission) }
         var bytes = try file.open()
         defer { file.archived?.closeSource() }
         // The bytes of a copy were counted when it was made.
@@ -146,7 +143,7 @@ struct Preflight: ~Copyable {
         }
         if file.bounds == nil, !isInLater || !file.isCopy {
             do throws(CodecError) {
-                if let warning = try order.end(at: walk.reader.offset) { planner.verdict.warn(warning) }
+                try order.end(at: walk.reader.offset, goesBack: matches.gaps.goesBack && !isInLater && !options.mode.isRewind)
             } catch { throw ToolError(.failure, file: path, error.reason) }
         }
         if split == nil { planner.list.endUnit() }
@@ -260,7 +257,8 @@ struct Preflight: ~Copyable {
             if !isLeftOut { try order.take(walk.transaction?.gtid) }
         }
         if order.isOpening, walk.bounds == nil { try order.open(header, walk.reader.head, endsTransaction: isEnd) }
-        if header.type == .previousGTIDs, action == .outside { try takePrevious(&walk, input) }
+        if header.type == .previousGTIDs, action == .outside { try takePrevious(&walk) }
+        if action == .outside, !isInLater { try matches.gaps.take(header, &walk) }
         guard action != .outside, !isLeftOut else { return true }
         if options.mode == .rewind(.lastTransactions), try Self.changesTables(header, walk) { refuseLater(input) }
         if try takeXA(header, walk.reader.head, at: walk.reader.offset, walk.reader.checksum, input) {
@@ -318,7 +316,7 @@ struct Preflight: ~Copyable {
         if isAtPosition { positionCount += 1 }
         let isInPart = isAtPosition && offset >= start && offset < stop ?? .max && options.transactions.wantsOrigin(of: head)
         let isWanted = isInPart && options.transactions.wants(head.gtid, mariaDB: head.mariaDBGTID)
-        if isOfInputs { matches.take(head, isSelected: isWanted) }
+        if isOfInputs { matches.take(head, isSelected: isWanted) } else if isLeftOut { matches.gaps.take(head) }
         if isWanted { hasSelected = true }
         planner.findRun()
         let isLater = planner.runs?.isAfterUnfinished == true
@@ -337,24 +335,9 @@ struct Preflight: ~Copyable {
     }
 
     /// Compares the GTIDs that were executed before a file with those in the inputs before it.
-    private mutating func takePrevious(_ walk: inout FileWalk, _ input: PlannedInput) throws(CodecError) {
+    private mutating func takePrevious(_ walk: inout FileWalk) throws(CodecError) {
         try walk.loadWhole()
         let set = try PreviousGTIDsEvent(decoding: walk.reader.head, checksum: walk.reader.checksum).gtidSet()
-        if options.mustBeTail, order.previous == nil, let excluded = options.transactions.excluded,
-            case let lacking = set.subtracting(excluded), !lacking.isEmpty
-        {
-            planner.verdict.warn(
-                "\(Wording.shortened(lacking)) was executed before \(input.path), and is missing from the cluster, but it is in none "
-                    + "of the inputs, and is not undone"
-            )
-        }
-        if order.previous == nil, planner.plan.inputs.count == 1, !set.isEmpty {
-            planner.plan.lateBeginning = walk.reader.header.map { UInt64($0.timestamp) }
-        }
-        let missing = try order.take(previous: set, isRelayLog: walk.reader.header?.flags.contains(.relayLog) == true)
-        guard !missing.isEmpty else { return }
-        planner.verdict.warn(
-            "\(Wording.shortened(missing)) was executed before \(input.path), but is not in any input: its changes are not taken into "
-                + "account")
+        try order.take(previous: set, isRelayLog: walk.reader.header?.flags.contains(.relayLog) == true)
     }
 }

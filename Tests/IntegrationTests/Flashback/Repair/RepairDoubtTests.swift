@@ -151,9 +151,8 @@ extension RepairedServer {
             ["--yes", "--whole-rows", "--repair", url, "--until", "2099-01-01T00:00:00Z", file], expecting: 64)
         #expect(errors.contains("after the end of the inputs (first: \(missed))"), "\(errors)")
         try await expect("SELECT price FROM t", ["0", "0"])
-        #expect(
-            try await flashback(["--yes", "--whole-rows", "--repair", url, file] + since).contains("they are not undone"))
-        try await expect("SELECT price FROM t", ["10", "0"])
+        #expect(try await flashback(["--yes", "--whole-rows", "--repair", url, file] + since, expecting: 64).contains(missed))
+        try await expect("SELECT price FROM t", ["0", "0"])
     }
 
     /// The GTIDs in the command that takes a run back.

@@ -159,11 +159,11 @@ extension RepairedServer {
         let file = try #require(try mysql.binlogFiles.last)
         #expect(try await repair(options + since + [file], expecting: 64).contains("use --start-position 4 instead of --since"))
         let remote = "\(url)/\(try #require(file.split(separator: "/").last))"
-        #expect(try await repair(options + since + [remote], expecting: 64).contains("before the start of the input"))
+        #expect(try await repair(options + since + [remote], expecting: 64).contains("lacks earlier transactions"))
         for way in [[], ["--whole-rows"]] {
             let piped = try await Command.run(
                 Repository.program("flashback"), ["--repair", url, "-"] + options + since + way, environment: Self.environment, input: file)
-            #expect(piped.status == .code(64) && piped.errors.contains("before the start of the input"), "\(piped.errors)")
+            #expect(piped.status == .code(64) && piped.errors.contains("lacks earlier transactions"), "\(piped.errors)")
         }
         try await expect("SELECT price FROM t", ["0", "0"])
         try await repair(options + ["--start-position", "4", file])

@@ -242,11 +242,11 @@ extension RepairedServer {
         try await eventually("the purge") { try await run("PURGE BINARY LOGS TO '\(last)'; SHOW BINARY LOGS").count == 1 }
         let beginning = try Regex("the log starts with \\S+\(last)")
         #expect(try await repair(options + ["--yes"], expecting: 64).contains(beginning))
-        #expect(try await repair(options + ["--dry-run"]).contains(beginning))
+        #expect(try await repair(options + ["--dry-run"], expecting: 64).contains(beginning))
         #expect(try await repair(options + ["--whole-rows", "--yes"], expecting: 64).contains(beginning))
         let check = try await Command.run(
             Repository.program("flashback"), options + ["--check", "--schema", url, url], environment: Self.environment)
-        #expect(check.errors.contains(beginning), "\(check.errors)")
+        #expect(check.status == .code(64) && check.errors.contains(beginning), "\(check.errors)")
         #expect(try await undo(first, expecting: 64).errors.contains(beginning))
         let printed = try await Command.run(Repository.program("binlog-inspect"), options.prefix(2) + [url], environment: ["MYSQL_PWD": ""])
         #expect(printed.errors.contains(beginning) && printed.text.contains("fb.t"), "\(printed.errors)")

@@ -166,7 +166,7 @@ private struct Audit: Sendable {
         expect(try await inspect([files[0], files[2]]).errors, has: ["a file is missing between"])
         let folder = try TemporaryFolder("copies")
         let copies = try files.enumerated().map { try folder.write(Array(Data(contentsOf: URL(filePath: $1))), "copy\($0)") }
-        expect(try await inspect([copies[0], copies[2]]).errors, has: ["there is a gap"])
+        expect(try await inspect([copies[0], copies[2]]).errors, has: ["transactions are missing between"])
         let twice = try await inspect(["--format", "transactions", files[0], files[1], copies[1], copies[2]])
         #expect(twice.text.ranges(of: "update fb.t").count == 3, "\(twice.errors)")
         expect(twice.errors, has: ["1 also found in an earlier input"])

@@ -23,12 +23,12 @@ extension IntegrationTests {
             let server = site.primary.flashbackURL
             let node = "mysql://\(site.account.name):\(site.account.password.replacing(" ", with: "%20"))@127.0.0.1:\(site.node.mysqlPort)"
             let files = try await site.primary.query("SHOW BINARY LOGS").map { site.primary.folder.path("data/\($0[0])") }
-            func ask(_ inputs: [String]) async throws -> (story: [String], errors: String) {
+            func ask(_ inputs: [String], expecting code: Int32 = 0) async throws -> (story: [String], errors: String) {
                 let result = try await Command.run(
                     Repository.program("binlog-inspect"),
                     ["--history", "life.z*", "--where", "id=1", "--format", "json", "--schema", server] + inputs,
                     environment: RepairedServer.environment)
-                #expect(result.status == .code(0), "\(inputs): \(result.errors)")
+                #expect(result.status == .code(code), "\(inputs): \(result.errors)")
                 let lines = try result.text.split(separator: "\n").map { try JSONSerialization.jsonObject(with: Data($0.utf8)) }
                 return (lines.compactMap { ($0 as? [String: Any]).flatMap(TableLife.entry) }, result.errors)
             }
@@ -44,7 +44,7 @@ extension IntegrationTests {
             }
             var lacking = files
             let lost = lacking.remove(at: files.count / 2)
-            #expect(try await ask(lacking).errors.contains("a file is missing between"))
+            #expect(try await ask(lacking, expecting: 64).errors.contains("a file is missing between"))
             #expect(try await ask(Array(files.drop { $0 != lost })).errors.contains("the log starts with \(lost)"))
             print("RowStories on \(release.rawValue): \(lives.count) tables, \(right.count) entries")
         }
