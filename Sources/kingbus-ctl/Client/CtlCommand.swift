@@ -20,6 +20,8 @@ enum CtlOutcome: Int32 {
     case different = 1
     /// The cluster works, but something needs attention.
     case degraded = 2
+    /// The tables are restored as copies, but the recovery script leaves rows or values out.
+    case incomplete = 5
 
     /// A dry run has shown that the request would be refused.
     static let refused = CtlOutcome.different

@@ -23,9 +23,6 @@ struct BackupOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Override this backup check, as named in the error message. May be repeated.", valueName: "doubt"))
     var trust: [BackupDoubt] = []
 
-    @Flag(help: "Override all checks that --trust can override, except the check named primary.")
-    var trustBackup = false
-
     @Option(
         help: ArgumentHelp("Accept these errant transactions, which the backup has and the cluster does not.", valueName: "gtid-set"),
         transform: GTIDSet.init(typed:))
@@ -33,7 +30,7 @@ struct BackupOptions: ParsableArguments {
 
     var claims: BackupClaims {
         BackupClaims(
-            trusted: Set(trust + BackupDoubt.allCases.filter { trustBackup && $0 != .primary }), acceptedErrant: acceptErrant ?? GTIDSet(),
+            trusted: Set(trust), acceptedErrant: acceptErrant ?? GTIDSet(),
             gtids: backupGtidSet,
             position: backupPosition, zone: backupTimeZone, database: backupDatabase)
     }

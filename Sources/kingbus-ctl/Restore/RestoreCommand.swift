@@ -32,8 +32,9 @@ struct RestoreCommand: LogCommand {
               kingbus-ctl restore --drill --backup /backups --compare mysql://kingbus@db3 --every 1d --window 7d
 
             EXIT CODES
-              0 success, 1 the backup is refused or a drill failed, 64 usage error, 65 the archive is corrupt, 69 a server or the cluster \
-            is unreachable, 75 timed out, 77 login denied or a privilege is missing
+              0 success, 1 the backup is refused or a drill failed, 5 the copies are complete but the recovery script leaves rows or \
+            values out, 64 usage error, 65 the archive is corrupt, 69 a server or the cluster is unreachable, \
+            75 timed out, 77 login denied or a privilege is missing
             """
     )
 
@@ -144,11 +145,12 @@ struct RestoreCommand: LogCommand {
             try await request.runDrill(log, drill.schedule) { () throws(ToolError) in
                 try credentials(drill.compare, passwordFile)
             }
-        } else {
-            try request.checkDump(isDryRun: confirmation.dryRun)
-            try await request.run(log, into: try credentials(into, passwordFile), spare: try credentials(spare, sparePasswordFile))
+            return .success
         }
-        return .success
+        try request.checkDump(isDryRun: confirmation.dryRun)
+        let isComplete = try await request.run(
+            log, into: try credentials(into, passwordFile), spare: try credentials(spare, sparePasswordFile))
+        return isComplete ? .success : .incomplete
     }
 
     private func credentials(_ url: MySQLURL?, _ passwordFile: String?) throws(ToolError) -> Credentials? {

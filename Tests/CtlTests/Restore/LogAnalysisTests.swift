@@ -38,6 +38,22 @@ import Testing
     }
 
     @Test(
+        "an object that the log creates before the backup counts until it is dropped, alone or with its table",
+        arguments: [
+            ("DO 1", ["the event shop.e", "the trigger shop.t on a"]), ("DROP TRIGGER IF EXISTS shop.t", ["the event shop.e"]),
+            ("DROP TABLE a", ["the event shop.e"]), ("RENAME TABLE a TO b", ["the event shop.e", "the trigger shop.t on b"]),
+            ("DROP DATABASE shop", []), ("CREATE PROCEDURE newer () DO 1", ["the event shop.e", "the trigger shop.t on a"]),
+        ])
+    func omittedObjects(last: String, wanted: [String]) throws {
+        let statements = [
+            "CREATE DEFINER=`a`@`%` TRIGGER t BEFORE INSERT ON `a` FOR EACH ROW DO 0", "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DO DO 1",
+            "CREATE EVENT once ON SCHEDULE AT NOW() DO DO 1", last,
+        ]
+        let search = OmittedObjects(before: try GTIDSet(parsing: "\(SampleStatus.source):1-3"), ignoresLetterCase: false)
+        #expect(try visit(search, statements).objects.map { $0.text + ($0.table.map { " on \($0.table)" } ?? "") }.sorted() == wanted)
+    }
+
+    @Test(
         "the accident is the last statement that has harmed the named tables, or the first of its series",
         arguments: [
             ("shop.a", ["TRUNCATE a", "rows shop.a", "DROP TABLE a", "DROP TABLE b", "DROP TABLE crm.a"], [3]),

@@ -202,8 +202,8 @@ import Testing
         #expect(accepted.count == 2 && accepted.last?.hasSuffix("is missing shop.sql.") == true)
     }
 
-    @Test func `the option for all doubts about a backup does not trust a primary`() throws {
-        #expect(try BackupOptions.parse(["--trust-backup"]).claims.trusted == Set(BackupDoubt.allCases).subtracting([.primary]))
+    @Test func `each doubt about a backup needs its own consent`() throws {
+        #expect(try BackupOptions.parse(["--trust", "rows", "--trust", "values"]).claims.trusted == [.rows, .values])
     }
 
     @Test(

@@ -281,11 +281,13 @@ struct BackedUpShop {
         return result
     }
 
-    /// Runs `restore`, which must succeed.
+    /// Runs `restore`, which must deliver the tables.
     @discardableResult
-    func restore(_ arguments: [String], sourceLocation: SourceLocation = #_sourceLocation) async throws -> CommandResult {
+    func restore(_ arguments: [String], exiting code: Int32 = 0, sourceLocation: SourceLocation = #_sourceLocation) async throws
+        -> CommandResult
+    {
         let result = try await tryRestore(arguments, sourceLocation: sourceLocation)
-        try #require(result.status == .code(0), "\(arguments): \(result.text)\(result.errors)", sourceLocation: sourceLocation)
+        try #require(result.status == .code(code), "\(arguments): \(result.text)\(result.errors)", sourceLocation: sourceLocation)
         return result
     }
 
@@ -352,6 +354,16 @@ struct BackedUpShop {
         try await run(printed: ["SET max_join_size = 1;"] + script)
     }
 
+    /// Expects that the script stops with a reason. The client goes on after errors, as it does with pasted text.
+    func expectStop(ofScriptIn output: String, naming reason: String, sourceLocation: SourceLocation = #_sourceLocation) async throws {
+        let script = try site.folder.write(
+            output.split(separator: "\n").filter { $0.hasPrefix("  ") }.joined(separator: "\n"), to: "printed.sql")
+        let result = try await Command.run(
+            "\(stock)/../bin/mysql", primary.clientOptions + ["--force"], environment: ["MYSQL_PWD": nil], input: script)
+        let first = result.errors.split(separator: "\n").first { $0.hasPrefix("ERROR") }
+        #expect(first?.contains(reason) == true, "\(result.errors)\(output)", sourceLocation: sourceLocation)
+    }
+
     /// Runs statements that the command has printed, with the stock client.
     func run(printed statements: some Sequence<some StringProtocol>) async throws {
         try await primary.query(contentsOf: try site.folder.write(statements.map { "\($0)\n" }.joined(), to: "printed.sql"))
@@ -370,7 +382,7 @@ struct BackedUpShop {
     }
 
     /// The definitions and checksums of production's tables. ``sell(during:)`` checks the rows of the orders.
-    private func production() async throws -> [[String]] {
+    func production() async throws -> [[String]] {
         let names = try await primary.query(
             """
             SELECT CONCAT(table_schema, '.`', REPLACE(table_name, '`', '``'), '`') FROM information_schema.tables

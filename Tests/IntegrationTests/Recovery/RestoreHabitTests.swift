@@ -80,59 +80,6 @@ extension IntegrationTests {
             #expect(try await shop.primary.query("SHOW CREATE TABLE shop.orders")[0][1].contains("CONSTRAINT `wrapped`"))
         }
 
-        @Test("the result names what the script cannot bring back: cascaded rows, a renamed column, changed keys and masked labels")
-        func shortfalls() async throws {
-            let shop = try await BackedUpShop()
-            try await shop.primary.execute(
-                """
-                USE shop; CREATE TABLE buyers (id INT PRIMARY KEY); CREATE TABLE moods (id INT PRIMARY KEY, mood ENUM('what?', 'ok👍'));
-                CREATE TABLE carts (id INT PRIMARY KEY, buyer INT, FOREIGN KEY (buyer) REFERENCES buyers (id) ON DELETE CASCADE);
-                CREATE TABLE picks (id INT PRIMARY KEY, cart INT, FOREIGN KEY (cart) REFERENCES carts (id) ON DELETE CASCADE);
-                CREATE TABLE bills (buyer INT, FOREIGN KEY (buyer) REFERENCES buyers (id) ON UPDATE CASCADE);
-                CREATE TABLE hints (cart INT, FOREIGN KEY (cart) REFERENCES carts (id) ON DELETE SET NULL ON UPDATE CASCADE);
-                CREATE TABLE counts (id INT PRIMARY KEY, old INT, plain ENUM('?') CHARSET latin1); CREATE TABLE banks (id INT PRIMARY KEY, name TEXT, iban TEXT);
-                INSERT INTO buyers VALUES (1), (9); INSERT INTO carts VALUES (2, 1); INSERT INTO picks VALUES (3, 2);
-                INSERT INTO counts VALUES (1, 3, '?'); INSERT INTO banks VALUES (1, 'ann', 'A'), (2, 'bob', 'B'), (3, 'cy', 'C')
-                """)
-            let backup = ["--backup", try await shop.dump()] + shop.into
-            let before = try await shop.primary.executedGTIDSet()
-            try await shop.primary.execute("DELETE FROM shop.buyers WHERE id = 1")
-            let accident = try await shop.primary.value("SELECT GTID_SUBTRACT(@@GLOBAL.gtid_executed, '\(before)')")
-            try await shop.primary.execute(
-                "CREATE TABLE shop.later (buyer INT, FOREIGN KEY (buyer) REFERENCES buyers (id) ON DELETE CASCADE)")
-            try await shop.waitUntilStored()
-            let narrow = try await shop.restore(["shop.buyers", "--before", accident] + backup).text
-            #expect(narrow.contains("to NULL in shop.hints."), "\(narrow)")
-            #expect(
-                narrow.contains("cascades from shop.buyers to shop.carts, shop.picks, and") && narrow.contains("not undo an UPDATE"),
-                "\(narrow)"
-            )
-            let words = try #require(narrow.split(separator: "\n").first { $0.hasPrefix("kingbus-ctl ") }).split(separator: " ")
-            let start = try #require(words.firstIndex(of: "restore"))
-            let wide = try await shop.restore(words[(start + 1)...].map { String($0.filter { $0 != "'" }) }).text
-            #expect(!wide.contains("A DELETE cascades"), "\(wide)")
-            try await shop.run(scriptIn: wide)
-            #expect(
-                try await shop.primary.query("USE shop; SELECT b.id, c.id, p.id FROM buyers b, carts c, picks p WHERE b.id = 1") == [
-                    ["1", "2", "3"]
-                ])
-
-            try await shop.primary.execute(
-                """
-                USE shop; TRUNCATE counts; ALTER TABLE banks DROP iban; DROP TABLE moods; ALTER TABLE counts RENAME COLUMN old TO new;
-                UPDATE banks SET id = 20 WHERE id = 2; REPLACE INTO banks VALUES (3, 'eve')
-                """)
-            try await shop.waitUntilStored()
-            let command = ["shop.counts", "shop.banks", "shop.moods"] + backup
-            try await shop.expectRefusal(command, naming: "member of shop.moods.mood contains a ?")
-            let text = try await shop.restore(command + ["--trust", "characters"]).text
-            let wanted = [
-                "shop.counts no longer has old,", "matches the key (id) of 1 restored row.",
-                "1 row of shop.banks has changed since the recovery point.", "Accepted with --trust characters",
-            ]
-            #expect(wanted.allSatisfy(text.contains), "\(text)")
-        }
-
         @Test("a compressed XA transaction of 20 MB is left out if it has only other tables, and counts if its last row is selected")
         func compressedXA() async throws {
             let shop = try await BackedUpShop(options: ["--binlog-transaction-compression=ON"])
@@ -190,7 +137,9 @@ extension IntegrationTests {
                 ALTER TABLE people ADD state ENUM('new', 'paid') NOT NULL, ADD email VARCHAR(3); UPDATE people SET state = 'paid' WHERE id = 3
                 """)
             try await shop.waitUntilStored()
-            let text = try await shop.restore(["shop.people", "shop.zones", "shop.orders", "--backup", dump] + shop.into).text
+            let command = ["shop.people", "shop.zones", "shop.orders", "--backup", dump] + shop.into
+            try await shop.expectRefusal(command, naming: "is missing the trigger shop.kept")
+            let text = try await shop.restore(command + ["--trust", "objects"], exiting: 5).text
             let notes = ["now has a different type", "does not have the triggers kept", "and then run: ALTER"]
             #expect(notes.allSatisfy(text.contains), "\(text)")
             try await shop.run(scriptIn: text)

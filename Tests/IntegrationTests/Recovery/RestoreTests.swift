@@ -88,14 +88,15 @@ extension IntegrationTests {
                     "INSERT INTO shop.coupons (id, code) VALUES (1, 'same id'), (7, 'summer'); INSERT INTO shop.visits VALUES (3)")
                 let dropped = try await shop.lose([.visits], by: "ALTER TABLE shop.visits DROP PARTITION early")
                 try await primary.execute("DELETE FROM shop.visits WHERE id = 11; INSERT INTO shop.visits VALUES (12)")
-                func restore(_ table: String) async throws -> Report.Table {
+                func restore(_ table: String, exiting code: Int32 = 0) async throws -> Report.Table {
                     try #require(
-                        try Report(try await shop.restore([table, "--backup", copy, "--output", "json"] + shop.into)).tables.first)
+                        try Report(try await shop.restore([table, "--backup", copy, "--output", "json"] + shop.into, exiting: code)).tables
+                            .first)
                 }
 
-                let coupons = try await restore("shop.coupons")
+                let coupons = try await restore("shop.coupons", exiting: 5)
                 #expect(coupons.rows == 4 && coupons.collidingRows == 2)
-                #expect(try await restore("shop.coupons").restoredAs == "shop_restored.coupons")
+                #expect(try await restore("shop.coupons", exiting: 5).restoredAs == "shop_restored.coupons")
                 #expect(try await primary.query("SHOW DATABASES LIKE 'shop_restored%'") == [["shop_restored"]])
                 try await shop.expect(truncated, in: "shop_restored")
                 #expect(try await primary.query(try #require(coupons.collisions)).map { $0[0] }.sorted() == ["1", "2"])

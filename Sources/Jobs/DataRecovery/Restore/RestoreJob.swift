@@ -20,6 +20,7 @@ struct RestoreJob: PlannedJob {
     init(_ replay: BackupReplay, to point: RestoreLog.RecoveryPoint, _ delivery: TableDelivery, in dialogue: Dialogue)
         async throws(ToolError)
     {
+        var (replay, delivery) = (replay, delivery)
         let analysis = try replay.analysis(to: point)
         var report = RestoreReport(
             backup: try await BackupReport(replay), point: point, transactions: point.goal.subtracting(replay.gtids).count)
@@ -33,7 +34,17 @@ struct RestoreJob: PlannedJob {
         let harms =
             point.accident?.harms.values.joined().filter { $0.place == point.accident?.first.place && !$0.statement.outline.isConditional }
             ?? []
-        plan = try replay.plan(for: analysis, harmed: Set(harms.map(\.table)).filter { !$0.table.isEmpty })
+        let contents = try replay.survey(for: analysis)
+        if !request.searchesAccident {
+            let keys = try delivery.target?.foreignKeys() ?? []
+            delivery.include(
+                await CascadeSearch.children(of: replay, contents, analysis, production: keys, after: point) {
+                    await Self.aftermath(of: point, replay, request)
+                })
+            replay.selection = delivery.selection
+        }
+        plan = try replay.plan(for: analysis, contents, harmed: Set(harms.map(\.table)).filter { !$0.table.isEmpty })
+        try await OmittedObjects.check(replay, contents, at: point) { await Self.aftermath(of: point, replay, request) }
         report.backup?.add(plan, isSQL: replay.backup.isSQL)
         report.sameConnection = await Self.action(at: point, replay, request, in: dialogue)
         (self.replay, self.delivery, self.point, planned) = (replay, delivery, point, report)
@@ -41,12 +52,16 @@ struct RestoreJob: PlannedJob {
 
     func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
         dialogue.show(planned.backup?.contentLines(isAllNeeded: !plan.analysis.rowStatements.isEmpty) ?? [])
+        if !delivery.cascaded.isEmpty {
+            dialogue.show(["A DELETE cascades to \(Wording.list(delivery.cascaded.map(\.plain))), so the restore includes these tables."])
+        }
         // Otherwise it is enough that the last lines have this.
         if dialogue.asks || dialogue.isDryRun { dialogue.show(planned.sameConnection?.lines(in: delivery.request.zone) ?? []) }
         return try delivery.propose(planned, in: dialogue)
     }
 
-    func perform(in dialogue: Dialogue) async throws(ToolError) {
+    /// - Returns: see ``RestoreReport/isComplete``.
+    func perform(in dialogue: Dialogue) async throws(ToolError) -> Bool {
         var report = planned
         dialogue.show(["Loading \(Wording.count(UInt64(plan.part.tables.count), "table", "tables")) into a temporary MySQL server …"])
         let loaded = try replay.load(plan, collations: delivery.target?.collations ?? [:])
@@ -59,12 +74,12 @@ struct RestoreJob: PlannedJob {
                 processID: try replay.server.keep(), socket: replay.server.socketPath, folder: replay.server.folder.path)
             dialogue.show([report.keptServer?.text ?? ""])
         }
-        report.leftOut = loaded.volatile.map(\.plain).sorted()
         do throws(ToolError) {
+            let replayed = TableDelivery.Replayed(
+                plan: plan, log: replay.log, point: point, removedKeys: loaded.removedKeys,
+                aftermath: await Self.aftermath(of: point, replay, delivery.request), isFromDump: replay.backup.isSQL)
             let shapes = try await delivery.deliver(
-                from: try replay.server.connect(), replayed: (plan, point.next), removedKeys: loaded.removedKeys,
-                aftermath: await aftermath(),
-                trialServer: keeps ? nil : replay.server, into: &report, dialogue)
+                from: try replay.server.connect(), replayed: replayed, trialServer: keeps ? nil : replay.server, into: &report, dialogue)
             if replay.backup.isSQL { report.roundedColumns = shapes.flatMap(\.shortFloats) }
         } catch {
             guard let kept = report.keptServer else { throw error }
@@ -73,17 +88,18 @@ struct RestoreJob: PlannedJob {
         }
         try dialogue.print(result: report) { report.resultText }
         dialogue.show(report.sameConnection.map { [""] + $0.lines(in: delivery.request.zone) } ?? [])
-        guard case .failed(let reason) = report.trial else { return }
+        guard case .failed(let reason) = report.trial else { return report.isComplete }
         throw ToolError(
             .failure, "the tables are restored, but the recovery script failed when tested on the temporary MySQL server: \(reason)",
             hint: "the production table is not compatible with the restored table; edit the script")
     }
 
     /// A hole in an archive may hide the log after the recovery point. The tables are right without it.
-    private func aftermath() async -> Aftermath {
+    private static func aftermath(of point: RestoreLog.RecoveryPoint, _ replay: BackupReplay, _ request: RestoreRequest) async -> Aftermath
+    {
         let log = replay.log
         var aftermath = Aftermath(
-            delivery.selection, ignoresLetterCase: log.ignoresLetterCase, next: point.next, time: delivery.request.time?.microseconds)
+            replay.selection, ignoresLetterCase: log.ignoresLetterCase, next: point.next, time: request.time?.microseconds)
         if let end = try? await log.recoveryPoint(at: .end), let found = try? log.scan(after: point.goal, to: end, with: aftermath) {
             aftermath = found
         }

@@ -65,7 +65,7 @@ struct RestoreReport: Encodable {
     var skippedStatements: [SkippedStatement] = []
     /// A line for each foreign key of which restored rows have lost their parents.
     var orphans: [String] = []
-    /// Lines about what else production may lack after the script, or may get wrong.
+    /// Lines about what else production lacks after the script.
     var shortfalls: [String] = []
     /// Nil if the script was not tried, because there is no private server or the user keeps it.
     var trial: ScriptTrial.Outcome? { didSet { scriptTried = trial == .passed } }
@@ -98,6 +98,15 @@ struct RestoreReport: Encodable {
     }
 
     init(spare: String) { moment = "on the spare server \(spare)" }
+
+    /// Whether the script, if it ends without an error, restores all rows and values exactly.
+    var isComplete: Bool { orphans.isEmpty && shortfalls.isEmpty && changedJSONColumns.isEmpty }
+
+    /// - Parameter columns: see ``TableShape/roundedColumns(in:)``.
+    mutating func addRounded(_ columns: [String]) {
+        guard !columns.isEmpty else { return }
+        shortfalls.append("Values of \(Wording.list(columns)) use all digits that the dump has. For exact values, use a physical backup.")
+    }
 
     /// Call it after ``tables`` is complete.
     ///
@@ -138,7 +147,9 @@ struct RestoreReport: Encodable {
         if !leftOut.isEmpty { text += "Skipped, because the backup stores no rows for these tables: \(Wording.list(leftOut))\n" }
         text += SkippedStatement.text(of: skippedStatements) + (backup?.omissionText.map { $0 + "\n" } ?? "")
         if let dump, server != nil { text += "The same tables were also written to the SQL dump \(dump).\n" }
-        guard !script.isEmpty else { return TerminalText.lines(text + (explanation + shortfalls).map { $0 + "\n" }.joined()) }
+        let verdict = isComplete ? [] : ["The recovery is incomplete, so the command exits with code 5."]
+        let findings = (explanation + verdict + orphans + shortfalls).map { $0 + "\n" }.joined()
+        guard !script.isEmpty else { return TerminalText.lines(text + findings) }
         let tried =
             switch trial {
             case .passed: "It was tested on the temporary MySQL server."
@@ -147,7 +158,7 @@ struct RestoreReport: Encodable {
             case nil: "It was not tested."
             }
         let first = server == nil ? dump.map { "load \($0), and then " } : nil
-        text += "\n" + (explanation + orphans + shortfalls).map { $0 + "\n" }.joined()
+        text += "\n" + findings
         if hasLeftCopies { text += "After you have verified production, drop the copies that the script leaves behind.\n" }
         text += "To repair production, \(first ?? "")run this recovery script on the primary. \(tried)\n" + PastedSQL.text(of: script)
         return TerminalText.lines(text)

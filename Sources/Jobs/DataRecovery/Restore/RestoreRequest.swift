@@ -62,23 +62,25 @@ package struct RestoreRequest {
     /// Restores the tables from the backup, or from a spare server.
     ///
     /// - Parameter target: the server that gets the copies; nil for none.
-    package func run(_ source: LogSource, into target: Credentials?, spare: Credentials?) async throws(ToolError) {
+    /// - Returns: false if the tables are delivered, but the recovery script does not restore all their rows and values.
+    @discardableResult
+    package func run(_ source: LogSource, into target: Credentials?, spare: Credentials?) async throws(ToolError) -> Bool {
         if let spare {
             let session = try MySQLSession.copying(at: spare)
             let delivery = try await TableDelivery(
                 self, into: target, source,
                 ignoresLetterCase: session.value("SELECT @@lower_case_table_names") == "1")
-            try await RestoreSpareJob(from: session, delivery).run(in: dialogue)
+            return try await RestoreSpareJob(from: session, delivery).run(in: dialogue) ?? true
         } else {
             let log = try await RestoreLog(source, dialogue: dialogue, login: login)
             let delivery = try await TableDelivery(self, into: target, source, ignoresLetterCase: log.ignoresLetterCase)
-            try await restore(from: try backups(for: log), log, delivery)
+            return try await restore(from: try backups(for: log), log, delivery)
         }
     }
 
     /// Uses the first backup that is not refused. If all are, this throws the most useful refusal.
     private func restore(from backups: [(path: String, gtids: GTIDSet?)], _ log: RestoreLog, _ delivery: TableDelivery)
-        async throws(ToolError)
+        async throws(ToolError) -> Bool
     {
         let paths = backups.map(\.path)
         var search = RecoveryPointChoice(for: self, oldest: backups.compactMap(\.gtids).min { $0.count < $1.count })
@@ -91,7 +93,7 @@ package struct RestoreRequest {
                     isBeforePoint = replay.gtids.isSubset(of: point.goal)
                     let job = try await RestoreJob(replay, to: point, delivery, in: dialogue)
                     isPlanned = true
-                    _ = try await job.run(in: dialogue)
+                    return try await job.run(in: dialogue) ?? true
                 }
             } catch {
                 guard error.code == .failure, !isPlanned, paths.count > 1 else { throw error }
@@ -100,7 +102,7 @@ package struct RestoreRequest {
                 if isBeforePoint { readCount += 1 }
             }
         }
-        if let refusal { throw refusal }
+        throw refusal ?? ToolError(.failure, "nothing was changed: there is no backup")
     }
 
     /// The backups that `--backup` names, the newest first. There is at least one.

@@ -27,9 +27,11 @@ struct RestoreSpareJob: PlannedJob {
 
     func propose(in dialogue: Dialogue) throws(ToolError) -> Bool { try delivery.propose(RestoreReport(spare: source.name), in: dialogue) }
 
-    func perform(in dialogue: Dialogue) async throws(ToolError) {
+    /// - Returns: see ``RestoreReport/isComplete``.
+    func perform(in dialogue: Dialogue) async throws(ToolError) -> Bool {
         var report = RestoreReport(spare: source.name)
         try await delivery.deliver(from: source, into: &report, dialogue)
         try dialogue.print(result: report) { report.resultText }
+        return report.isComplete
     }
 }

@@ -5,8 +5,22 @@ import MySQLClient
 
 /// The last step of `restore`: copies the selected tables from a server at the recovery point to `--into` and `--dump`.
 struct TableDelivery {
+    /// How the tables got to the recovery point, and what the log has after it.
+    struct Replayed {
+        let plan: ReplayPlan
+        let log: RestoreLog
+        let point: RestoreLog.RecoveryPoint
+        /// See ``LoadedBackup/removedKeys``.
+        let removedKeys: [ServerForeignKey]
+        let aftermath: Aftermath
+        /// Whether the backup has its values as text.
+        let isFromDump: Bool
+    }
+
     let request: RestoreRequest
-    let selection: TableSelection
+    private(set) var selection: TableSelection
+    /// The tables that are selected because a DELETE cascades to them.
+    private(set) var cascaded: [TableName] = []
     /// Nil without `--into`.
     let target: CopyTarget?
     /// Nil also if the log comes from an archive.
@@ -19,6 +33,12 @@ struct TableDelivery {
         (self.request, self.selection) = (request, selection)
         guard let target, source.isCluster else { return }
         role = try await TargetRole(of: target, source.client, for: request)
+    }
+
+    /// Adds the children of a cascade to the selection.
+    mutating func include(_ children: [TableName]) {
+        cascaded = children
+        selection.names += children
     }
 
     /// Whether to go on after the plan. This asks the user if a server is to be changed.
@@ -39,19 +59,21 @@ struct TableDelivery {
     /// Copies the tables, and writes the recovery script.
     ///
     /// - Parameters:
-    ///   - replayed: how the tables got to the recovery point; nil for a spare server.
-    ///   - aftermath: nil if the log after the recovery point is not known.
+    ///   - replayed: nil for a spare server.
     ///   - trialServer: the private server, if its tables are not needed afterwards.
     /// - Returns: the tables that were copied.
     @discardableResult
     func deliver(
-        from source: MySQLSession, replayed: (plan: ReplayPlan, next: GTID?)? = nil, removedKeys: [ServerForeignKey] = [],
-        aftermath: Aftermath? = nil,
-        trialServer: PrivateServer? = nil, into report: inout RestoreReport, _ dialogue: Dialogue
+        from source: MySQLSession, replayed: Replayed? = nil, trialServer: PrivateServer? = nil, into report: inout RestoreReport,
+        _ dialogue: Dialogue
     ) async throws(ToolError) -> [TableShape] {
         let engines = try source.tables().filter { selection.contains($0.key) }
         let names = engines.filter { !BackupContents.Table.borrowingEngines.contains($0.value.uppercased()) }.keys.sorted()
-        report.leftOut += Set(engines.keys).subtracting(names).map(\.plain).sorted()
+        let leftOut = Set(engines.keys).subtracting(names).union(replayed?.plan.scope.volatile ?? []).sorted()
+        report.leftOut = leftOut.map(\.plain)
+        if case let lost = leftOut.filter({ replayed?.aftermath.removes($0) == true }), !lost.isEmpty {
+            report.shortfalls.append("The script does not create \(Wording.list(lost.map(\.plain))). Create these tables yourself.")
+        }
         if let absent = selection.names.first(where: { !names.contains(where: TableSelection(names: [$0]).contains) }) {
             throw ToolError(
                 .failure,
@@ -62,7 +84,8 @@ struct TableDelivery {
         dialogue.show(["Copying \(Wording.count(UInt64(names.count), "table", "tables")) …"])
         var shapes: [TableShape] = []
         for name in names { shapes.append(try TableShape(of: name, in: source)) }
-        report.shortfalls = try checkLabels(of: shapes)
+        let accepted = try checkLabels(of: shapes)
+        if report.backup == nil { dialogue.show(accepted) } else { report.backup?.acceptedFaults += accepted }
         for shape in shapes { report.changedJSONColumns += try shape.inexactJSONColumns(in: source) }
         var copies: [TableCopy] = []
         if let target {
@@ -74,48 +97,43 @@ struct TableDelivery {
             }
             report.server = target.name
         }
-        let production = try target.map { target throws(ToolError) in try MySQLSession.copying(at: target.credentials) }
-        let asked = try production.map { session throws(ToolError) in (session: session, keys: try ServerForeignKey.all(in: session)) }
-        let recoveryScript = try makeRecoveryScript(of: shapes, copies, from: source, to: asked, removedKeys: removedKeys, aftermath)
+        let servers = ScriptServers(
+            source: source, production: try target.map { target throws(ToolError) in try MySQLSession.copying(at: target.credentials) })
+        let keys = try servers.production.map { session throws(ToolError) in try ServerForeignKey.all(in: session) } ?? []
+        let copyNames = Dictionary(copies.map { ($0.shape.name, $0.name) }) { first, _ in first }
+        func copy(of table: TableName) -> TableName { copyNames[table] ?? SQLDumpWriter.copy(of: table) }
+        let tables = try await returns(of: shapes, servers, keys: keys, replayed)
+        let script = try makeRecoveryScript(of: tables, copy: copy, servers, replayed?.aftermath)
         if let path = request.dump {
-            let script = PastedSQL.delimited(recoveryScript.statements(copy: SQLDumpWriter.copy))
-            let written = try SQLDumpWriter.write(shapes, from: source, to: path, moment: report.moment, script: script)
+            let isAlike = shapes.allSatisfy { copy(of: $0.name) == SQLDumpWriter.copy(of: $0.name) }
+            let own = isAlike ? script : try makeRecoveryScript(of: tables, copy: SQLDumpWriter.copy, servers, replayed?.aftermath)
+            let lines = PastedSQL.delimited(own.statements(copy: SQLDumpWriter.copy))
+            let written = try SQLDumpWriter.write(shapes, from: source, to: path, moment: report.moment, script: lines)
             (copies, report.dump) = (target == nil ? written : copies, path)
         }
-        for (copy, table) in zip(copies, recoveryScript.tables) {
-            let keys = removedKeys.filter { $0.child == copy.shape.name }.compactMap(\.clause)
-            let partitions = if case .merge(let names) = table.way { names } else { [String]() }
+        for (copy, table) in zip(copies, tables) {
+            let removed = (replayed?.removedKeys ?? []).filter { $0.child == table.name }.compactMap(\.clause)
+            let rows = script.repairs.first { $0.table.name == table.name }?.repair.rows
             report.tables.append(
-                try NextSteps(for: copy, removedKeys: keys, partitions: partitions, source: source, production: production))
+                try NextSteps(for: copy, removedKeys: removed, way: table.way, rows: rows, source: source, production: servers.production))
         }
-        let copyNames = Dictionary(copies.map { ($0.shape.name, $0.name) }) { first, _ in first }
-        report.add(recoveryScript) { copyNames[$0] ?? $0 }
-        let gaps = RecoveryScriptGaps(script: recoveryScript, production: production, copies: copyNames)
+        report.add(script, copy: copy)
+        let gaps = RecoveryScriptGaps(script: script, servers: servers, copy: copy)
         report.orphans = gaps.orphans()
-        report.shortfalls += gaps.unmergedColumns() + gaps.mismatchedRows()
-        if recoveryScript.tables.contains(where: \.mergesDeletedRows) {
-            let keys = try deleteActions(replayed?.plan, source, production: asked?.keys ?? [])
-            report.shortfalls += gaps.cascadedTables(keys, request, before: replayed?.next)
+        report.shortfalls += gaps.omissions(named: selection.names)
+        if tables.contains(where: \.mergesDeletedRows) {
+            // A private server has only some of the tables, and a spare one has all.
+            let actions =
+                if let plan = replayed?.plan {
+                    CascadeSearch.actions(in: plan.contents, plan.analysis, production: keys)
+                } else {
+                    try ServerForeignKey.all(in: source).map(CascadeSearch.DeleteAction.init)
+                }
+            report.shortfalls += gaps.cascadedTables(actions, request, before: replayed?.point.next)
         }
-        if let trialServer, !report.script.isEmpty {
-            report.trial = try ScriptTrial(of: recoveryScript, on: trialServer).run { copyNames[$0] ?? $0 }
-        }
+        for shape in shapes where replayed?.isFromDump == true { report.addRounded(try shape.roundedColumns(in: source)) }
+        if let trialServer, !report.script.isEmpty { report.trial = try ScriptTrial(of: script, on: trialServer).run(copy: copy) }
         return shapes
-    }
-
-    /// The foreign keys of the tables that exist at the recovery point. A private server has only some of these tables, and a spare one has
-    /// all.
-    private func deleteActions(
-        _ plan: ReplayPlan?, _ source: MySQLSession, production: [ServerForeignKey]
-    ) throws(ToolError) -> [RecoveryScriptGaps.DeleteAction] {
-        let keys = plan == nil ? try ServerForeignKey.all(in: source) : production
-        var actions = keys.map { RecoveryScriptGaps.DeleteAction(child: $0.child, parent: $0.parent, action: $0.onDelete) }
-        guard let plan else { return actions }
-        for (child, table) in plan.contents.tables {
-            actions += table.deleteActions.map { RecoveryScriptGaps.DeleteAction(child: child, parent: $0.key, action: $0.value) }
-        }
-        let existing = Set(plan.contents.tables.keys).union(plan.analysis.created).subtracting(plan.analysis.dropped)
-        return actions.filter { existing.contains($0.child) }
     }
 
     /// - Returns: a line about the ``TableShape/maskedLabels`` that the user has accepted.
@@ -132,34 +150,37 @@ struct TableDelivery {
         return ["Accepted with --trust characters: \(reason); \(cure)."]
     }
 
-    private func makeRecoveryScript(
-        of shapes: [TableShape], _ copies: [TableCopy], from source: MySQLSession,
-        to asked: (session: MySQLSession, keys: [ServerForeignKey])?, removedKeys: [ServerForeignKey], _ aftermath: Aftermath?
-    ) throws(ToolError) -> RecoveryScript {
-        let production = asked?.session
-        var tables: [TableReturn] = []
+    /// - Parameter keys: the foreign keys of production.
+    private func returns(of shapes: [TableShape], _ servers: ScriptServers, keys: [ServerForeignKey], _ replayed: Replayed?)
+        async throws(ToolError) -> [TableReturn]
+    {
+        var (restored, followed) = ([DefinedTable](), [TableName: LaterChanges.Table]())
         for shape in shapes {
-            var restored = try DefinedTable(shape, in: source)
-            restored.keys += removedKeys.filter { $0.child == shape.name }.compactMap {
+            var table = try DefinedTable(shape, in: servers.source)
+            table.keys += (replayed?.removedKeys ?? []).filter { $0.child == shape.name }.compactMap {
                 $0.clause.flatMap { ForeignKeyClause($0, in: shape.name.database) }
             }
-            tables.append(try TableReturn(of: restored, isNamed: selection.names.contains(shape.name), aftermath, production: asked))
+            restored.append(table)
+            guard let aftermath = replayed?.aftermath, !aftermath.removes(shape.name),
+                selection.names.contains(shape.name) || !aftermath.harms(of: shape.name).isEmpty
+            else { continue }
+            followed[shape.name] = LaterChanges.Table(table, lost: aftermath.droppedColumns(of: shape))
         }
-        for index in tables.indices where !tables[index].lostColumns.isEmpty {
-            let (table, copy) = (tables[index], copies.first { $0.shape.name == tables[index].name })
-            let equal = table.restored.uniqueKeys.first?.map(SQLText.identifier).map { "p.\($0) = r.\($0)" }.joined(separator: " AND ")
-            guard let production, let copy, let equal else { continue }
-            let question =
-                "SELECT 1 FROM \(table.name.quoted) p WHERE NOT EXISTS (SELECT 1 FROM \(copy.name.quoted) r WHERE \(equal)) LIMIT 1"
-            tables[index].hasNewRows = (try? production.value(question)) != ""
+        var later: [TableName: LaterChanges.Table] = [:]
+        if let replayed { later = await replayed.log.changes(of: followed, after: replayed.point, incident: request.before) }
+        for name in later.keys { later[name]?.rows?.keepRestoredKeys { servers.count(restored: "FROM \(name.quoted) r WHERE \($0)") } }
+        return try restored.map { table throws(ToolError) in
+            try TableReturn(
+                of: table, isNamed: selection.names.contains(table.name), isCascaded: cascaded.contains(table.name), replayed?.aftermath,
+                later: later[table.name], production: servers.production.map { ($0, keys) })
         }
+    }
+
+    private func makeRecoveryScript(
+        of tables: [TableReturn], copy: (TableName) -> TableName, _ servers: ScriptServers, _ aftermath: Aftermath?
+    ) throws(ToolError) -> RecoveryScript {
+        let (source, production) = (servers.source, servers.production)
         let (present, grants) = (try production?.databases() ?? [], try production?.read(Grants.init(of:)))
-        var notes: [String] = []
-        if tables.contains(where: { $0.isSetAside }), grants?.has("REFERENCES") == false {
-            notes.append(
-                "The --into account may not see the foreign keys of all tables. Any foreign key that the script does not list will"
-                    + " reference the renamed table, not the restored one.")
-        }
         var (databases, objects) = ([String](), [(object: StoredObject, creating: [String])]())
         for database in (selection.databases ?? []).sorted() {
             if !present.contains(database) {
@@ -176,6 +197,7 @@ struct TableDelivery {
                 objects.append((object, try restored.creating(object.kind, object.name.table, in: database)))
             }
         }
-        return RecoveryScript(tables: tables, databases: databases, objects: objects, notes: notes)
+        return RecoveryScript(
+            tables: tables, repairs: try TableRepair.all(of: tables, copy: copy, servers), databases: databases, objects: objects)
     }
 }

@@ -30,6 +30,18 @@ struct Aftermath: LogVisitor {
 
     func hasDropped(_ database: String) -> Bool { harms[TableName(database: database, table: "")] != nil }
 
+    /// Whether the incident has dropped a selected table, or has given its name to another one.
+    var removesTables: Bool { harms.keys.contains(where: removes) }
+
+    /// Whether the incident has done so with this table.
+    func removes(_ table: TableName) -> Bool { harms(of: table).contains { $0.kind == .dropped || $0.kind == .swapped } }
+
+    /// The columns of a table that the incident has dropped, as far as the log names them.
+    func droppedColumns(of shape: TableShape) -> [String] {
+        let names = harms(of: shape.name).flatMap { if case .columns(let names) = $0.kind { names } else { [String]() } }
+        return shape.parts.filter { part in part.isColumn && names.contains { $0.lowercased() == part.name.lowercased() } }.map(\.name)
+    }
+
     /// The present name of a table that was renamed and still exists.
     func presentName(of table: TableName) -> TableName? { tracker.moved[table].flatMap { tracker.free.contains($0.to) ? nil : $0.to } }
 

@@ -36,6 +36,8 @@ struct BackupContents {
     var views: Set<TableName> = []
     /// The kinds of objects that its tool may have left out.
     var omitted: Set<StoredObject.Kind> = []
+    /// The kinds of objects of which it has none, although its tool includes them by default.
+    var unproven: Set<StoredObject.Kind> = []
     /// Whether tables without transactions fit its GTIDs even if they were changed while it was made.
     var locksAllTables: Bool = false
     /// Whether it says in which zone its TIMESTAMPs are.
@@ -68,6 +70,7 @@ struct BackupContents {
             tables[name] = Table(definition: reader.text(upTo: .max), of: name, reader.folded)
         case .object(let object, _):
             omitted.subtract([.procedure, .function].contains(object.kind) ? [.procedure, .function] : [object.kind])
+            unproven.remove(object.kind)
             guard object.kind == .view else { return }
             // Dumps first create a table in the place of each view.
             tables[object.name] = nil

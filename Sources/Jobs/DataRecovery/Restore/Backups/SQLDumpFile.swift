@@ -173,7 +173,7 @@ final class SQLDumpFile: Backup {
 
         init(_ head: SQLDumpHead) {
             hasComments = head.hasComments
-            contents.omitted = [.procedure, .function, .event]
+            (contents.omitted, contents.unproven) = ([.procedure, .function, .event], [.trigger])
             contents.hasZone = head.settings.contains { $0.contains("SET TIME_ZONE=") }
             let charset = head.settings.lazy.compactMap { $0.firstMatch(of: /SET NAMES (\w+)/).map { String($0.1) } }.first
             contents.narrowCharset = charset == "utf8mb4" || charset == "binary" ? nil : charset

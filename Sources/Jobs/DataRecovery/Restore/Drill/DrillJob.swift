@@ -144,7 +144,7 @@ struct DrillJob: PlannedJob {
     }
 
     private func plan(for analysis: LogAnalysis) throws(ToolError) -> ReplayPlan {
-        let plan = try replay.plan(for: analysis)
+        let plan = try replay.plan(for: analysis, try replay.survey(for: analysis))
         guard plan.scope.tables.contains(where: replay.selection.contains) else { throw noTables }
         return plan
     }

@@ -4,7 +4,7 @@ import Job
 /// The one script that brings the restored tables back into production. The command never runs it there.
 ///
 /// It has its own settings, so it does not depend on those of the server or the client. It destroys no row: a table that is replaced gets
-/// another name, and a merge leaves the present rows as they are.
+/// another name, and a merge leaves the present rows as they are. Its ``ScriptGuard``s stop it if production has changed meanwhile.
 struct RecoveryScript {
     /// Zero dates as defaults, ids of 0, and parents that come later all need these.
     private static let settings =
@@ -14,28 +14,31 @@ struct RecoveryScript {
     private static let anyKeys = "/*!80400 SET restrict_fk_on_non_standard_key = 0 */"
 
     let tables: [TableReturn]
+    /// Those that the script changes, in its order.
+    let repairs: [(table: TableReturn, repair: TableRepair)]
     /// These create the databases that production may lack.
     let databases: [String]
     /// The routines, views and events that production lacks, with their statements.
     let objects: [(object: StoredObject, creating: [String])]
-    /// What the user of `--into` could not see.
-    let notes: [String]
 
     /// The statements, without delimiters. One that begins with `--` is a comment. Empty if there is nothing to do.
     ///
     /// - Parameter copy: gives the name of a table's copy.
     func statements(copy: (TableName) -> TableName) -> [String] {
         let renamed = tables.filter { if case .rename = $0.way { true } else { false } }
-        let steps = [renaming(renamed, copy)] + tables.flatMap { changing($0, from: copy($0.name)) } + [objects.flatMap(\.creating)]
+        let steps = [renaming(renamed, copy)] + repairs.flatMap { changing($0, $1, from: copy($0.name)) } + [objects.flatMap(\.creating)]
         var script = steps.joined().isEmpty ? [] : databases
         var hasSettings = true
         for step in steps where !step.isEmpty {
             script += (hasSettings ? [] : [Self.settings]) + step
-            hasSettings = !step.contains { $0.hasPrefix("SET ") }
+            hasSettings = !step.contains { $0.hasPrefix("SET ") && !$0.hasPrefix("SET @") }
         }
         guard !script.isEmpty else { return [] }
         let addsKeys = script.contains { $0.hasPrefix("ALTER TABLE") && $0.contains(" FOREIGN KEY (") }
-        return ["SET NAMES utf8mb4", Self.settings] + (addsKeys ? [Self.anyKeys] : []) + probes(copy) + script
+        let checks = script.contains { $0.hasPrefix("SET \(ScriptGuard.variable)") }
+        return ["SET NAMES utf8mb4", Self.settings] + (addsKeys ? [Self.anyKeys] : [])
+            + ScriptGuard.before(repairs.flatMap(\.repair.guards))
+            + probes(copy) + script + (checks ? [ScriptGuard.stopping] : [])
     }
 
     /// Triggers that are dropped must come back. These statements fail first if the copies are gone, or if the user may not create them.
@@ -86,36 +89,27 @@ struct RecoveryScript {
         return before + ["RENAME TABLE " + renames.joined(separator: ", ")] + keys + triggers
     }
 
-    private func changing(_ table: TableReturn, from copy: TableName) -> [[String]] {
-        guard let present = table.present else { return [] }
+    private func changing(_ table: TableReturn, _ repair: TableRepair, from copy: TableName) -> [[String]] {
         var steps: [[String]] = []
-        if let columns = columnReturn(of: table, from: copy) {
+        if let columns = repair.columns {
             let locks = ["\(table.name.quoted) p WRITE", "\(copy.quoted) r READ"]
             steps = [
-                columns.adding, withoutTriggers(on: "UPDATE", of: table, columns.filling, locking: locks),
-                columns.completing,
+                columns.adding, withoutTriggers(on: "UPDATE", of: table, columns.fill.statements, locking: locks),
+                columns.fill.statements.isEmpty ? [] : columns.fill.check.map { [$0.recording] } ?? [], columns.completing,
             ]
         }
-        let columns = table.restored.columns.filter { present.columns.contains($0) || table.lostColumns.contains($0) }
         switch table.way {
         case .rename(let aside?):
+            let columns = table.restored.columns.filter { table.present?.columns.contains($0) == true }.map { ($0, $0) }
             guard let merge = RowMerge(columns, of: aside, into: table.name, keys: table.restored.uniqueKeys) else { break }
             steps.append(["-- If \(aside.plain) has valid rows, this adds the rows that have no key conflict: \(merge.statement);"])
         case .merge(let partitions):
-            guard
-                let merge = RowMerge(
-                    columns, of: copy, into: table.name, keys: present.uniqueKeys, keyCount: present.shape.uniqueKeyCount,
-                    partitions: partitions)
-            else { break }
-            steps += [adding(partitions, to: table), withoutTriggers(on: "INSERT", of: table, [merge.statement], locking: merge.locks)]
+            guard let merge = repair.rows?.merge else { break }
+            let statements = [merge.statement] + (repair.rows?.check.map { [$0.recording] } ?? [])
+            steps += [adding(partitions, to: table), withoutTriggers(on: "INSERT", of: table, statements, locking: merge.locks)]
         case .rename(nil), .none, .unknown: break
         }
         return steps
-    }
-
-    private func columnReturn(of table: TableReturn, from copy: TableName) -> ColumnReturn? {
-        guard let present = table.present, !table.lostColumns.isEmpty else { return nil }
-        return ColumnReturn(table.lostColumns, of: table.restored, in: present, from: copy, hasNewRows: table.hasNewRows)
     }
 
     /// The next partition of a range takes the rows of a dropped one. No other one takes those of a list, or of the last range.
@@ -158,7 +152,7 @@ struct RecoveryScript {
             let (verb, pronoun) = absent.count == 1 ? ("does", "it") : ("do", "them")
             lines.append("\(names(absent)) \(verb) not exist. The script restores \(pronoun).")
         }
-        lines += tables.flatMap { explanation(of: $0, facts[$0.name.plain]) }
+        lines += repairs.flatMap { explanation(of: $0, $1, facts[$0.name.plain]) }
         if case let whole = tables.filter({ $0.way == .none && !$0.isChanged }), !whole.isEmpty {
             lines.append(
                 "No DROP, TRUNCATE or RENAME swap at the recovery point affected \(names(whole)). The script adds no rows there; to merge"
@@ -170,72 +164,29 @@ struct RecoveryScript {
         }
         if case let guessed = tables.filter({ !$0.isKnown && $0.isChanged }), !guessed.isEmpty {
             lines.append(
-                "Production was not checked for \(names(guessed)). The script assumes the table definitions that the cluster log implies.")
+                "Production was not checked for \(names(guessed)). The script stops if the definitions there are not the expected ones.")
         }
-        return lines + notes
+        return lines
     }
 
-    private func explanation(of table: TableReturn, _ facts: NextSteps?) -> [String] {
+    private func explanation(of table: TableReturn, _ repair: TableRepair, _ facts: NextSteps?) -> [String] {
         guard let present = table.present else { return [] }
         let name = table.name.plain
         let exists = "\(name) exists" + (facts?.presentRows.map { ", and has \(Wording.count($0, "row", "rows"))" } ?? "") + "."
         var lines: [String] = []
-        if let columns = columnReturn(of: table, from: table.name) {
-            let lost = "\(name) has lost \(Wording.list(table.lostColumns))."
-            if !columns.filling.isEmpty {
-                lines.append("\(lost) The script restores \(columns.unfit.isEmpty ? "the" : "some") values, and keeps later changes.")
-            } else {
-                lines.append(
-                    "\(lost) The script restores no values\(columns.unfit.isEmpty ? ", because no unique key can match the rows" : "")."
-                )
-            }
-            if !columns.readded.isEmpty {
-                lines.append(
-                    "Re-added since the incident: \(Wording.list(columns.readded)). Only rows that have the column's most common value"
-                        + " (presumably the default) get the restored value."
-                )
-            }
-            lines += columns.unfit.map {
-                "A column now has a different type, so its values are not restored. Change the column to this definition,"
-                    + " and run the command again: \($0)"
-            }
+        if repair.columns?.fill.statements.isEmpty == false {
+            lines.append("\(name) has lost \(Wording.list(table.lostColumns)). The script restores the values, and keeps later changes.")
         }
         switch table.way {
         case .rename(let aside?):
             lines.append(
                 "\(exists) It is a different table now. The script renames it to \(aside.plain), and puts the restored copy in its place.")
-            let others = [present, table.moved].flatMap { $0?.triggers.map(\.name) ?? [] }.filter { name in
-                !table.restored.triggers.contains { $0.name == name }
-            }
-            if !others.isEmpty {
-                lines.append("The copy does not have the triggers \(Wording.list(others)). They stay on their current tables.")
-            }
-        case .merge where present.uniqueKeys.isEmpty:
-            lines.append("\(exists) The script adds all restored rows. The table has no unique key, so run the script only once.")
-        case .merge:
-            lines.append("\(exists) The script adds the restored rows\(facts?.collidingRows == 0 ? "" : " that have no key conflict").")
-            guard let count = facts?.collidingRows, count > 0, let collisions = facts?.collisions else { break }
-            let advice =
-                table.mergesDeletedRows
-                ? "The script changes no existing row, so it does not undo an UPDATE; the copy has the old values."
-                : "If both rows are valid, give one of them a new key."
-            lines.append(
-                "\(Wording.count(count, "restored row has", "restored rows have")) the same key as an existing row. \(advice)"
-                    + " To list them: \(collisions)"
-            )
-        case .unknown:
-            lines.append(
-                "A different table is now named \(name). To get a script that swaps the two, add --into with an account that can read it.")
-        case .rename(nil), .none: break
-        }
-        let changed = present.shape.parts.filter { now in
-            now.isColumn && table.restored.shape.parts.contains { $0.isColumn && $0.name == now.name && $0.text != now.text }
-        }
-        if case .merge = table.way, !changed.isEmpty {
-            lines.append(
-                "These columns of \(name) now have different definitions, so MySQL may truncate or round restored values: "
-                    + Wording.list(changed.map(\.name))
-            )
+            let others = present.triggers.map(\.name).filter { name in !table.restored.triggers.contains { $0.name == name } }
+            if !others.isEmpty { lines.append("The triggers \(Wording.list(others)) stay on \(aside.plain).") }
+        case .merge where repair.rows?.merge != nil:
+            let cause = table.isCascaded ? " A DELETE has cascaded to it." : ""
+            lines.append("\(exists)\(cause) The script adds the restored rows\(facts?.collidingRows ?? 0 == 0 ? "" : " that it lacks").")
+        case .merge, .rename(nil), .none, .unknown: break
         }
         guard table.isChanged, !suspendedTriggers(of: table).isEmpty else { return lines }
         return lines + [

@@ -2,31 +2,27 @@ import Common
 import Job
 import MySQLClient
 
-/// What production will still lack after the script of a ``RecoveryScript``, or may get wrong. Each finding is a line for the user.
+/// What production will still lack after the script of a ``RecoveryScript``. Each finding is a line for the user.
 struct RecoveryScriptGaps {
-    /// What a foreign key does to its child after a DELETE in its parent.
-    struct DeleteAction {
-        let child: TableName
-        let parent: TableName
-        let action: ForeignKey.Action
-    }
-
     let script: RecoveryScript
-    /// Nil without `--into`. A query that its user may not run gives no line.
-    let production: MySQLSession?
-    /// The name of each table's copy.
-    let copies: [TableName: TableName]
+    /// A query that the user of `--into` may not run gives no line.
+    let servers: ScriptServers
+    /// Gives the name of a table's copy.
+    let copy: (TableName) -> TableName
 
     /// A line for each foreign key whose parents were deleted after the recovery point. The script does not check keys, and deletes no row.
     func orphans() -> [String] {
-        let changed = script.tables.filter(\.isChanged)
-        return changed.flatMap { table in
-            table.restored.keys.filter { key in !changed.contains { $0.name == key.parent } }.compactMap { key in
+        let changed = script.tables.filter { $0.way != .none && $0.way != .unknown }
+        return script.repairs.flatMap { table, repair in
+            table.restored.keys.filter { key in
+                !changed.contains { $0.name == key.parent } && repair.rows?.checkedKeys.contains { $0.name == key.name } != true
+            }.compactMap { key in
+                guard let rows = returningRows(of: table, repair, through: key) else { return nil }
                 let pairs = zip(key.columns.map(SQLText.identifier), key.parentColumns.map(SQLText.identifier))
-                let rows =
-                    "FROM \(copy(of: table)) r WHERE \(pairs.map { "r.\($0.0) IS NOT NULL AND " }.joined())NOT EXISTS"
+                let orphans =
+                    "FROM \(rows) r WHERE \(pairs.map { "r.\($0.0) IS NOT NULL AND " }.joined())NOT EXISTS"
                     + " (SELECT 1 FROM \(key.parent.quoted) p WHERE \(pairs.map { "p.\($1) = r.\($0)" }.joined(separator: " AND ")))"
-                guard let count = count(rows) else { return nil }
+                guard let count = servers.count(orphans), count > 0 else { return nil }
                 return
                     "\(Wording.count(count, "restored row", "restored rows")) of \(table.name.plain) \(count == 1 ? "has" : "have") no parent in"
                     + " \(key.parent.plain) anymore (foreign key \(key.name)). The script keeps \(count == 1 ? "it" : "them")."
@@ -34,58 +30,50 @@ struct RecoveryScriptGaps {
         }
     }
 
-    /// A line for each table whose rows are merged without some columns, because those were renamed or dropped after the accident.
-    func unmergedColumns() -> [String] {
-        script.tables.compactMap { table in
-            guard case .merge = table.way, let present = table.present?.shape.parts.filter(\.isColumn).map(\.name) else { return nil }
-            let gone = table.restored.columns.filter { !present.contains($0) && !table.lostColumns.contains($0) }
-            guard !gone.isEmpty else { return nil }
-            return
-                "\(table.name.plain) no longer has \(Wording.list(gone)), so the script omits these values. If a column was renamed, add"
-                + " it to the script's INSERT before you run it."
-        }
+    /// The restored rows whose values of a foreign key the script writes, as a table for FROM; nil if there are none.
+    private func returningRows(of table: TableReturn, _ repair: TableRepair, through key: ForeignKeyClause) -> String? {
+        guard table.isWritten else { return copy(table.name).quoted }
+        if let merge = repair.rows?.merge { return "(SELECT r.* \(merge.free))" }
+        guard key.columns.contains(where: table.lostColumns.contains), let unique = table.matchingKey else { return nil }
+        return "(SELECT r.* FROM \(copy(table.name).quoted) r JOIN \(table.name.quoted) p ON \(table.matching(unique)))"
     }
 
-    /// Lines about the rows that get no value for a dropped column, or perhaps that of another row. Only a key connects them with the copy.
-    func mismatchedRows() -> [String] {
-        script.tables.flatMap { table -> [String] in
-            guard let present = table.present, !table.lostColumns.isEmpty else { return [] }
-            let shared = table.restored.shape.columns.filter { present.columns.contains($0.name) && !table.lostColumns.contains($0.name) }
-            guard let key = table.restored.uniqueKeys.first(where: { Set($0).isSubset(of: shared.map(\.name)) }) else { return [] }
-            let equal = key.map(SQLText.identifier).map { "p.\($0) = r.\($0)" }.joined(separator: " AND ")
-            let (name, keyText) = (table.name.plain, key.joined(separator: ", "))
-            var lines: [String] = []
-            let unmatched = "FROM \(copy(of: table)) r WHERE NOT EXISTS (SELECT 1 FROM \(table.name.quoted) p WHERE \(equal))"
-            if case .none = table.way, let count = count(unmatched) {
+    /// Lines about the tables, rows, values and objects that the script leaves out.
+    ///
+    /// - Parameter named: the tables that the user has named.
+    func omissions(named: [TableName]) -> [String] {
+        var lines = script.repairs.flatMap(\.repair.shortfalls)
+        for table in script.tables {
+            let name = table.name.plain
+            if table.way == .unknown {
                 lines.append(
-                    "No row of \(name) matches the key (\(keyText)) of \(Wording.count(count, "restored row", "restored rows")). If a row's"
-                        + " key was changed, the row gets no restored value. To list the unmatched rows: SELECT r.* \(unmatched);")
+                    "A different table is now named \(name). To get a script that swaps the two, add --into with an account that can read it."
+                )
+            } else if !table.isChanged, table.isCascaded || named.contains(table.name) && table.later?.hasDeletes != false {
+                lines.append("\(name) has no unique key, so the script cannot find its missing rows. Take them from the copy.")
             }
-            let same = shared.map { "CAST(p.\($0.quoted) AS BINARY) <=> CAST(r.\($0.quoted) AS BINARY)" }.joined(separator: " AND ")
-            let changed = "FROM \(table.name.quoted) p JOIN \(copy(of: table)) r ON \(equal) WHERE NOT (\(same))"
-            if let count = count(changed) {
-                lines.append(
-                    "\(Wording.count(count, "row", "rows")) of \(name) \(count == 1 ? "has" : "have") changed since the recovery point."
-                        + " If a new row reuses the key (\(keyText)) of a deleted row, the script writes the deleted row's values into it."
-                        + " Check the changed rows first: SELECT p.*, r.* \(changed);")
+            let left = (table.moved?.triggers.map(\.name) ?? []).filter { name in !table.restored.triggers.contains { $0.name == name } }
+            if !left.isEmpty, let moved = table.moved, table.isChanged {
+                lines.append("The copy of \(name) does not have the triggers \(Wording.list(left)). They stay on \(moved.name.plain).")
             }
-            return lines
         }
+        let views = script.objects.filter { $0.creating.allSatisfy { $0.hasPrefix("--") } }.map(\.object.text)
+        return lines
+            + (views.isEmpty
+                ? [] : ["The script does not create \(Wording.list(views)). Add --database for each database that a view reads."])
     }
 
-    /// The tables that a DELETE may have changed together with a merged one. Before MySQL 9.6, the log does not show that. A DROP or
-    /// TRUNCATE does not cascade.
+    /// The tables that a DELETE has changed together with a merged one, and that the script does not repair.
     ///
     /// - Parameters:
     ///   - keys: those of the tables that exist at the recovery point.
     ///   - next: the first transaction after the recovery point; nil if there is none.
     /// - Returns: a line about the keys that were set to NULL, and one about the tables that lack rows, with the command that adds them.
-    func cascadedTables(_ keys: [DeleteAction], _ request: RestoreRequest, before next: GTID?) -> [String] {
-        let parents = script.tables.filter(\.mergesDeletedRows).map(\.name)
-        var reached = Set(parents)
-        while let key = keys.first(where: { $0.action == .cascade && reached.contains($0.parent) && !reached.contains($0.child) }) {
-            reached.insert(key.child)
-        }
+    func cascadedTables(_ keys: [CascadeSearch.DeleteAction], _ request: RestoreRequest, before next: GTID?) -> [String] {
+        let parents = script.repairs.filter { table, repair in
+            table.mergesDeletedRows && !table.isCascaded && table.later?.hasDeletes != false && repair.rows?.count != 0
+        }.map(\.table.name)
+        let reached = CascadeSearch.reached(from: parents, by: keys)
         var lines: [String] = []
         if case let cleared = Set(keys.filter { $0.action == .setNull && reached.contains($0.parent) }.map(\.child)), !cleared.isEmpty {
             lines.append(
@@ -94,7 +82,8 @@ struct RecoveryScriptGaps {
         }
         let excluded = TableSelection(names: [], excluded: request.excluded)
         let children = reached.subtracting(parents).filter { child in
-            !excluded.excludes(child) && !script.tables.contains { $0.name == child && ($0.isChanged || request.tables.contains(child)) }
+            !excluded.excludes(child)
+                && !script.tables.contains { $0.name == child && ($0.isChanged || $0.isCascaded || request.tables.contains(child)) }
         }.sorted()
         guard !children.isEmpty else { return lines }
         return lines + [
@@ -102,14 +91,5 @@ struct RecoveryScriptGaps {
                 + " restore those rows. To include them, run this instead:",
             WiderCommand.text(request.arguments, adding: children, before: next),
         ]
-    }
-
-    private func copy(of table: TableReturn) -> String { (copies[table.name] ?? table.name).quoted }
-
-    /// Nil for 0.
-    ///
-    /// - Parameter rows: the clauses from FROM on.
-    private func count(_ rows: String) -> UInt64? {
-        (try? production?.value("SELECT COUNT(*) \(rows)")).flatMap { UInt64($0) }.flatMap { $0 == 0 ? nil : $0 }
     }
 }

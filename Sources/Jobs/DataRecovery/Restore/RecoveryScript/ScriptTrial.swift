@@ -33,6 +33,8 @@ struct ScriptTrial {
             "SET sql_mode = 'TRADITIONAL', foreign_key_checks = 1, sql_safe_updates = 1 /*!80400 , restrict_fk_on_non_standard_key = 1 */")
         for statement in script.statements(copy: copy) where !statement.hasPrefix("--") {
             if let error = try user.refusal(of: statement) { return .failed("\(error.message), in \(statement.prefix(200))".onOneLine) }
+            // The guards expect the rows of production, and not a sample.
+            if statement.hasPrefix("SET \(ScriptGuard.variable)") { try user.rows("SET \(ScriptGuard.variable) = NULL") }
         }
         return .passed
     }
@@ -71,6 +73,17 @@ struct ScriptTrial {
             try create(table.shape, as: table.name)
             for statement in table.altering(table.droppedColumns.map { "DROP COLUMN \(SQLText.identifier($0))" }) {
                 try session.rows(statement)
+            }
+        }
+        // The script reads these parents, which may be newer than the recovery point.
+        for (table, repair) in script.repairs {
+            for key in repair.rows?.checkedKeys ?? [] {
+                let names = key.parentColumns.map(SQLText.identifier)
+                let columns = zip(names, key.columns).map { "\($0) \(table.present?.shape.type(of: $1) ?? "")" }.joined(separator: ", ")
+                try session.rows("CREATE DATABASE IF NOT EXISTS \(SQLText.identifier(key.parent.database))")
+                try session.rows(
+                    "CREATE TABLE IF NOT EXISTS \(key.parent.quoted) (\(columns), UNIQUE (\(names.joined(separator: ", "))))"
+                        + " \(table.present?.shape.textOptions ?? "")")
             }
         }
         for table in others.values { for statement in table.adding(table.keys) { try session.rows(statement) } }

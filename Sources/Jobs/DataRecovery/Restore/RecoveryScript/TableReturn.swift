@@ -1,4 +1,5 @@
 import Common
+import Job
 import MySQLClient
 
 /// How one restored table gets back into production.
@@ -27,8 +28,14 @@ struct TableReturn {
     private(set) var mergesDeletedRows: Bool = false
     /// These are added if they are missing, and filled.
     private(set) var lostColumns: [String] = []
-    /// Whether production has rows that get no values for them.
-    var hasNewRows: Bool = false
+    /// Whether it is restored only because a DELETE cascades to it.
+    let isCascaded: Bool
+    /// Nil if the log after the recovery point is not known.
+    let later: LaterChanges.Table?
+    /// The present name of each restored column that the table still has, or has again.
+    private(set) var presentNames: [String: String] = [:]
+    /// Whether the triggers of ``present`` are those of production. Otherwise they are the restored ones.
+    private(set) var seesTriggers: Bool = false
     /// Whether production was asked. Otherwise ``present`` is what the log suggests.
     let isKnown: Bool
 
@@ -37,17 +44,19 @@ struct TableReturn {
     var isSetAside: Bool { if case .rename(_?) = way { true } else { false } }
     /// Whether the script changes it.
     var isChanged: Bool { !lostColumns.isEmpty || way != .none && way != .unknown }
+    /// Whether the script writes into the present table.
+    var isWritten: Bool { if case .merge = way { true } else { !lostColumns.isEmpty } }
 
     /// - Parameters:
     ///   - isNamed: whether the user has named the table, and not only its database.
     ///   - production: with all its foreign keys; nil if it cannot be asked.
     init(
-        of restored: DefinedTable, isNamed: Bool, _ aftermath: Aftermath?, production: (session: MySQLSession, keys: [ServerForeignKey])?
+        of restored: DefinedTable, isNamed: Bool, isCascaded: Bool, _ aftermath: Aftermath?, later: LaterChanges.Table?,
+        production: (session: MySQLSession, keys: [ServerForeignKey])?
     ) throws(ToolError) {
-        self.restored = restored
+        (self.restored, self.isCascaded, self.later) = (restored, isCascaded, later)
         let harms = aftermath?.harms(of: restored.name).map(\.kind) ?? []
-        let dropped = harms.flatMap { kind -> [String] in if case .columns(let names) = kind { names } else { [] } }.map { $0.lowercased() }
-        let lost = restored.shape.parts.filter { $0.isColumn && dropped.contains($0.name.lowercased()) }.map(\.name)
+        let lost = aftermath?.droppedColumns(of: restored.shape) ?? []
         // A user who may only write the copy cannot see the table.
         let exists = try? production?.session.has(restored.name)
         isKnown = exists != nil
@@ -66,16 +75,28 @@ struct TableReturn {
             way = isKnown ? .rename(settingAside: Self.freeName(for: name, in: production?.session)) : .unknown
             return
         }
-        let have = present.shape.parts.filter(\.isColumn).map(\.name)
-        lostColumns =
-            harms.contains(.columns([])) ? restored.shape.parts.filter { $0.isColumn && !have.contains($0.name) }.map(\.name) : lost
+        findColumns(in: present, lost: lost)
+        let all = restored.shape.parts.filter(\.isColumn).map(\.name)
+        lostColumns = harms.contains(.columns([])) ? all.filter { presentNames[$0] == nil } : lost
         let partitions = harms.compactMap { kind -> [String]? in if case .partitions(let names) = kind { names } else { nil } }
         if harms.contains(.truncated) || partitions.contains([]) {
             way = .merge(partitions: [])
         } else if !partitions.isEmpty {
             way = .merge(partitions: Set(partitions.joined()).sorted())
-        } else if isNamed, lostColumns.isEmpty, !present.uniqueKeys.isEmpty {
+        } else if isNamed || isCascaded, lostColumns.isEmpty, !present.uniqueKeys.isEmpty {
             (way, mergesDeletedRows) = (.merge(partitions: []), true)
+        }
+    }
+
+    private mutating func findColumns(in present: DefinedTable, lost: [String]) {
+        let have = present.shape.parts.filter { $0.isColumn && !present.droppedColumns.contains($0.name) }.map(\.name)
+        let lineage = isKnown ? later?.lineage : nil
+        for name in restored.shape.parts.filter(\.isColumn).map(\.name) where lost.contains(name) || lineage?.dropped.contains(name) != true
+        {
+            // Production may be ahead of the log, so a column that the log has dropped may exist again.
+            let isTaken = lineage?.columns.contains { $0.name.lowercased() == name.lowercased() } == true
+            let now = lineage?.column(from: name)?.name ?? (isTaken ? nil : name)
+            presentNames[name] = have.first { $0.lowercased() == now?.lowercased() }
         }
     }
 
@@ -85,7 +106,7 @@ struct TableReturn {
         if exists {
             present = try DefinedTable(try TableShape(of: name, in: production), in: production)
             // Without that privilege, a table seems to have no triggers.
-            let seesTriggers = try production.read(Grants.init(of:)).mayHave("TRIGGER", database: name.database, table: name.table)
+            seesTriggers = try production.read(Grants.init(of:)).mayHave("TRIGGER", database: name.database, table: name.table)
             if !seesTriggers { present?.triggers = restored.triggers }
         }
         moved = movedTo.flatMap(table)
@@ -102,5 +123,67 @@ struct TableReturn {
             guard (try? production?.has(name)) == true else { return name }
             attempt += 1
         }
+    }
+}
+
+/// The columns of the restored table `r`, and their counterparts in the present table `p`.
+extension TableReturn {
+    func presentName(of column: String) -> String? { presentNames[column] }
+
+    /// The lost columns that the script adds.
+    var addedColumns: [String] {
+        lostColumns.filter { name in presentNames[name] == nil && !presentNames.values.contains { $0.lowercased() == name.lowercased() } }
+    }
+
+    /// The stored columns that both tables have after the script has added the lost ones.
+    var columnPairs: [(source: String, target: String)] {
+        let (stored, added) = (present?.columns ?? [], addedColumns)
+        return restored.columns.compactMap { name in
+            added.contains(name) ? (name, name) : presentNames[name].flatMap { stored.contains($0) ? (name, $0) : nil }
+        }
+    }
+
+    /// The stored columns that the table lacks, although the log has not dropped them. They may have been renamed.
+    var unexplainedColumns: [String] {
+        restored.columns.filter { presentNames[$0] == nil && !lostColumns.contains($0) && later?.lineage.dropped.contains($0) != true }
+    }
+
+    /// The first restored unique key whose values the present rows still have.
+    var matchingKey: [String]? { restored.uniqueKeys.first { $0.allSatisfy { presentNames[$0] != nil && !lostColumns.contains($0) } } }
+
+    /// The condition that both rows have the same key.
+    func matching(_ key: [String]) -> String {
+        key.map { "p.\(SQLText.identifier(presentNames[$0] ?? $0)) = r.\(SQLText.identifier($0))" }.joined(separator: " AND ")
+    }
+
+    /// The condition that both rows are equal in some columns. Those that were lost or have another type now are left out.
+    func sameValues(in names: [String]) -> String {
+        let conditions = restored.shape.columns.compactMap { column -> String? in
+            guard names.contains(column.name), !lostColumns.contains(column.name), let name = presentNames[column.name],
+                let present, present.shape.type(of: name) == restored.shape.type(of: column.name),
+                column.kind != .bytes || present.shape.textOptions == restored.shape.textOptions
+            else { return nil }
+            return column.isSame(as: name)
+        }
+        return conditions.isEmpty ? "TRUE" : conditions.joined(separator: " AND ")
+    }
+
+    /// The columns in which MySQL would truncate, round or replace a restored value, each with the definition that it needs.
+    func unfitColumns(among names: [String], _ source: MySQLSession) throws(ToolError) -> [(name: String, definition: String)] {
+        guard let present else { return [] }
+        var unfit: [(name: String, definition: String)] = []
+        for column in restored.shape.columns where names.contains(column.name) {
+            guard let name = presentNames[column.name], present.columns.contains(name),
+                try !ValueProbe(of: restored.shape, in: source, for: present.shape).fits(column, into: name)
+            else { continue }
+            unfit.append((column.name, "\(SQLText.identifier(name)) \(restored.shape.definition(of: column.name) ?? "")"))
+        }
+        return unfit
+    }
+
+    /// The rest of a sentence about ``unfitColumns(among:_:)``.
+    static func advice(unfit: [(name: String, definition: String)]) -> String {
+        "MySQL would change restored values, because a column now has a different type. Change it to this definition, and run the command"
+            + " again: \(unfit.map(\.definition).joined(separator: ", "))"
     }
 }

@@ -16,7 +16,7 @@ struct BackupReplay {
 
     let path: String
     let backup: any Backup
-    let selection: TableSelection
+    var selection: TableSelection
     let log: RestoreLog
     let server: PrivateServer
     let choices: Choices
@@ -82,14 +82,19 @@ struct BackupReplay {
         try server.start(forBytes: 0)
     }
 
-    /// Reads what the backup has, and decides what is loaded. Call it once.
-    ///
-    /// - Parameter harmed: the tables that are known to exist at the recovery point.
-    func plan(for analysis: LogAnalysis, harmed: Set<TableName> = []) throws(ToolError) -> ReplayPlan {
+    /// Reads what the backup has. Call it once.
+    func survey(for analysis: LogAnalysis) throws(ToolError) -> BackupContents {
         // The triggers and functions of a statement may change any database.
         let named = analysis.rowStatements.isEmpty ? selection.databases?.union(choices.databases) : nil
         let contents = try backup.survey(keeping: named.map { $0.union(analysis.linked(to: $0).keys) }, in: server.folder)
         try placing.check(localEndTime: contents.localEndTime)
+        return contents
+    }
+
+    /// Decides what is loaded.
+    ///
+    /// - Parameter harmed: the tables that are known to exist at the recovery point.
+    func plan(for analysis: LogAnalysis, _ contents: BackupContents, harmed: Set<TableName> = []) throws(ToolError) -> ReplayPlan {
         let plan = try ReplayPlan(of: path, contents, isSQL: backup.isSQL, selection, analysis, harmed: harmed, choices)
         try backup.check(plan.part)
         return plan

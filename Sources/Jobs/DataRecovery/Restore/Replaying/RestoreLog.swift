@@ -104,13 +104,37 @@ struct RestoreLog {
     ///
     /// - Throws: also if the node has not sent all that is before the recovery point.
     func scan<Visitor: LogVisitor>(after held: GTIDSet, to point: RecoveryPoint, with visitor: Visitor) throws(ToolError) -> Visitor {
-        let wanted = point.goal.subtracting(held)
+        try scan(point.goal.subtracting(held), with: visitor) { scan, fresh throws(ToolError) in
+            try scan.read(after: held, before: point.next, into: &fresh)
+        }
+    }
+
+    /// What the log does to some tables from a recovery point to its end. Empty if a gap in an archive hides a part of that.
+    ///
+    /// - Parameter incident: see ``LaterChanges``.
+    func changes(of tables: [TableName: LaterChanges.Table], after point: RecoveryPoint, incident: GTID?) async
+        -> [TableName: LaterChanges.Table]
+    {
+        guard !tables.isEmpty, let end = try? await recoveryPoint(at: .end) else { return [:] }
+        let empty = LaterChanges(of: tables, ignoresLetterCase: ignoresLetterCase, incident: incident)
+        let changes = try? scan(end.goal.subtracting(point.goal), with: empty) { scan, fresh throws(ToolError) in
+            try scan.readRows(after: point.goal, into: &fresh)
+        }
+        return changes?.tables ?? [:]
+    }
+
+    /// Tries one node after another, each with a fresh visitor.
+    ///
+    /// - Parameter read: returns the transactions that it has read.
+    private func scan<Visitor>(_ wanted: GTIDSet, with visitor: Visitor, read: (LogScan, inout Visitor) throws(ToolError) -> GTIDSet)
+        throws(ToolError) -> Visitor
+    {
         guard !wanted.isEmpty else { return visitor }
         var errors: [ToolError] = []
         for node in nodes.ports {
             var fresh = visitor
             do throws(ToolError) {
-                let lacking = wanted.subtracting(try nodes.scan(at: node).read(after: held, before: point.next, into: &fresh))
+                let lacking = wanted.subtracting(try read(try nodes.scan(at: node), &fresh))
                 if lacking.isEmpty { return fresh }
                 errors.append(
                     ToolError(.failure, "nothing was changed: \(node) did not send \(lacking.briefText)", hint: ToolError.goOn))

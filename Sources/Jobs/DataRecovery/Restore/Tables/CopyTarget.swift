@@ -52,6 +52,9 @@ struct CopyTarget {
         return original.prefix(maxNameLength - ending.count) + ending
     }
 
+    /// The server's foreign keys, as far as the user may see them.
+    func foreignKeys() throws(ToolError) -> [ServerForeignKey] { try ServerForeignKey.all(in: try MySQLSession.copying(at: credentials)) }
+
     /// Copies the tables of one database.
     ///
     /// - Parameter report: reports why the command waits.

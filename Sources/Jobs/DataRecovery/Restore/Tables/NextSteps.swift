@@ -33,13 +33,14 @@ struct NextSteps: Encodable {
 
     /// - Parameters:
     ///   - removedKeys: the clauses of foreign keys that the restored table has lost.
-    ///   - partitions: those that the accident has emptied or dropped. Only their rows are missing.
+    ///   - rows: what the script merges; nil if it does something else with the table.
     ///   - production: nil if it cannot be asked.
     init(
-        for copy: TableCopy, removedKeys: [String], partitions: [String], source: MySQLSession, production: MySQLSession?
+        for copy: TableCopy, removedKeys: [String], way: TableReturn.Way, rows: RowReturn?, source: MySQLSession, production: MySQLSession?
     ) throws(ToolError) {
         let original = copy.shape.name
-        (table, restoredAs, rows) = (original.plain, copy.name.plain, copy.rows)
+        let partitions = if case .merge(let names) = way { names } else { [String]() }
+        (table, restoredAs, self.rows) = (original.plain, copy.name.plain, copy.rows)
         let objects = StoredObjects(in: source)
         var completing: [String] = []
         let keys = copy.shape.foreignKeys + removedKeys
@@ -54,7 +55,8 @@ struct NextSteps: Encodable {
             (swap, afterSwap) = (["RENAME TABLE \(copy.name.quoted) TO \(original.quoted);"], completing)
             return
         }
-        try planMerge(of: copy, partitions: partitions, in: production)
+        let merge = if case .merge = way { rows?.merge } else { try Self.merge(of: copy, in: production) }
+        if let merge { add(merge, in: production) }
         presentRows = UInt64(try production.value("SELECT COUNT(*) FROM \(original.quoted)"))
         // Triggers and foreign keys stay with a table that is renamed, and their names cannot be used twice.
         let isTied = try ServerForeignKey.all(in: production).contains { $0.child == original || $0.parent == original }
@@ -64,14 +66,15 @@ struct NextSteps: Encodable {
         afterSwap = completing
     }
 
-    private mutating func planMerge(of copy: TableCopy, partitions: [String], in production: MySQLSession) throws(ToolError) {
+    /// The merge of a table for which the script has none.
+    private static func merge(of copy: TableCopy, in production: MySQLSession) throws(ToolError) -> RowMerge? {
         let original = copy.shape.name
         let present = try TableShape(of: original, in: production).columns.map(\.name)
-        let keys = try TableShape.uniqueKeys(of: original, in: production)
-        guard
-            let rows = RowMerge(
-                copy.shape.columns.map(\.name).filter(present.contains), of: copy.name, into: original, keys: keys, partitions: partitions)
-        else { return }
+        let columns = copy.shape.columns.map(\.name).filter(present.contains).map { ($0, $0) }
+        return RowMerge(columns, of: copy.name, into: original, keys: try TableShape.uniqueKeys(of: original, in: production))
+    }
+
+    private mutating func add(_ rows: RowMerge, in production: MySQLSession) {
         merge = [rows.statement + ";"]
         guard let colliding = rows.colliding else { return }
         // The two tables may have collations that cannot be compared.

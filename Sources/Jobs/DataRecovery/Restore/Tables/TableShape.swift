@@ -47,6 +47,12 @@ struct TableShape {
 
         /// An expression that has the same text in the table and in its copy. In JSON, the DECIMAL 2.50 becomes the double 2.5.
         var compared: String { kind == .float ? copied : kind == .json ? "CAST(CAST(\(quoted) AS CHAR) AS JSON)" : quoted }
+
+        /// The condition that it has the same value in the restored row `r` as a column of the same type in the row `p`.
+        func isSame(as present: String) -> String {
+            let values = ["p.\(SQLText.identifier(present))", "r.\(quoted)"]
+            return values.map { kind == .json ? "CAST(CAST(\($0) AS CHAR) AS JSON)" : "CAST(\($0) AS BINARY)" }.joined(separator: " <=> ")
+        }
     }
 
     /// The number of rows and a sum over all stored values, in any order of the rows.
@@ -107,6 +113,28 @@ struct TableShape {
         }
     }
 
+    /// The definition of a column after its name.
+    func definition(of column: String) -> String? {
+        parts.first { $0.isColumn && $0.name == column }.map { String($0.text.dropFirst(SQLText.identifier(column).count + 1)) }
+    }
+
+    /// The part of that definition which decides what values the column can have: the type, the character set and NOT NULL.
+    func type(of column: String) -> String? {
+        guard let text = definition(of: column).map({ Array($0.utf8) }) else { return nil }
+        var (reader, end) = (SQLReader(text), 0)
+        let attributes: Set<String?> = ["DEFAULT", "AUTO_INCREMENT", "COMMENT", "ON", "GENERATED", "INVISIBLE", "SRID", "STORAGE"]
+        while !reader.isAtEnd, !attributes.contains(reader.word) {
+            end = reader.range.upperBound
+            reader.advance()
+        }
+        return String(decoding: text[..<end], as: UTF8.self)
+    }
+
+    /// The table options that give a column without a character set its own.
+    var textOptions: String {
+        String(String(decoding: body, as: UTF8.self).firstMatch(of: /(?m)^\).*? (DEFAULT CHARSET=\w+(?: COLLATE=\w+)?)/)?.1 ?? "")
+    }
+
     /// The number of its unique keys of any kind.
     var uniqueKeyCount: Int { parts.count { $0.text.hasPrefix("PRIMARY ") || $0.text.hasPrefix("UNIQUE ") } }
 
@@ -147,6 +175,20 @@ struct TableShape {
         for column in columns where column.kind == .json {
             let rows = try session.rows("SELECT 1 FROM \(name.quoted) WHERE \(column.quoted) <> \(column.compared) LIMIT 1")
             if !rows.isEmpty { found.append("\(name.plain).\(column.name)") }
+        }
+        return found
+    }
+
+    /// Those of its ``shortFloats`` with a value that uses all six digits of a dump, and has no further ones.
+    func roundedColumns(in session: MySQLSession) throws(ToolError) -> [String] {
+        var found: [String] = []
+        for column in columns where column.isShortFloat && type(of: column.name)?.hasPrefix("float(") == false {
+            let (value, text) = (column.quoted, "CONCAT(\(column.quoted))")
+            let digits = "TRIM('0' FROM REPLACE(TRIM('-' FROM SUBSTRING_INDEX(\(text), 'e', 1)), '.', ''))"
+            let condition = "LENGTH(\(digits)) >= 6 AND ABS(\(value) - \(text)) <= ABS(\(value)) * 6e-8"
+            if try !session.rows("SELECT 1 FROM \(name.quoted) WHERE \(condition) LIMIT 1").isEmpty {
+                found.append("\(name.plain).\(column.name)")
+            }
         }
         return found
     }
