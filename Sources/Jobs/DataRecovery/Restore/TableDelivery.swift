@@ -105,9 +105,10 @@ struct TableDelivery {
         let tables = try await returns(of: shapes, servers, keys: keys, replayed)
         let script = try makeRecoveryScript(of: tables, copy: copy, servers, replayed?.aftermath)
         if let path = request.dump {
-            let isAlike = shapes.allSatisfy { copy(of: $0.name) == SQLDumpWriter.copy(of: $0.name) }
-            let own = isAlike ? script : try makeRecoveryScript(of: tables, copy: SQLDumpWriter.copy, servers, replayed?.aftermath)
-            let lines = PastedSQL.delimited(own.statements(copy: SQLDumpWriter.copy))
+            // The file creates its own copies, whatever names --into has used.
+            let databases = Set(copyNames.map { [$0.value, SQLDumpWriter.copy(of: $0.key)].map { SQLText.identifier($0.database) + "." } })
+            let statements = script.statements(copy: copy).map { text in databases.reduce(text) { $0.replacing($1[0], with: $1[1]) } }
+            let lines = PastedSQL.delimited(statements)
             let written = try SQLDumpWriter.write(shapes, from: source, to: path, moment: report.moment, script: lines)
             (copies, report.dump) = (target == nil ? written : copies, path)
         }

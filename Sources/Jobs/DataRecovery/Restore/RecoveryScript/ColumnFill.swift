@@ -66,6 +66,12 @@ struct ColumnFill {
         var conditions = conditions
         let bytes = ValueProbe.bytes(of: target, type: type)
         if readded != nil {
+            // Only a written row can have another value. Otherwise a setting of the session has influenced the ALTER TABLE.
+            if let value = initial, let history {
+                let others = "FROM \(tables) WHERE \((conditions + ["NOT \(bytes) <=> \(value)"]).joined(separator: " AND "))"
+                let all = servers.count("FROM \(tables) WHERE \((["TRUE"] + conditions).joined(separator: " AND "))") ?? 0
+                if all > history.written[column]?.count ?? 0, servers.count(others) ?? 0 >= all { initial = nil }
+            }
             let kept = (initial == nil ? history?.written[column] : history?.rewritten[column]) ?? []
             if let history, !kept.isEmpty { conditions.append("NOT \(history.isAmong(kept))") }
             if initial == nil, history != nil, definition != nil, kept.count <= RowHistory.maxListedKeys {

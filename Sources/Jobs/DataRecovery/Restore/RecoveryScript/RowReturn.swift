@@ -162,12 +162,18 @@ struct RowReturn {
 
     /// Without a unique key, a second run would insert each row again.
     private mutating func preventRepetition(_ merge: RowMerge, restoredCount: UInt64) {
-        let total = restoredCount + (servers.count("FROM \(table.name.quoted)") ?? 0)
+        let presentCount = servers.count("FROM \(table.name.quoted)") ?? 0
         let hasRow =
             "EXISTS (SELECT 1 FROM (SELECT * \(merge.from) LIMIT 1) r JOIN \(table.name.quoted) p ON \(table.sameValues(in: table.restored.columns)))"
+        guard presentCount < restoredCount || servers.count("FROM DUAL WHERE \(hasRow)") != 1 else {
+            (self.merge, count) = (nil, nil)
+            return shortfalls.append(
+                "The script inserts no rows into \(table.name.plain): it has no unique key, and seems to have the restored rows already. If"
+                    + " it does not, insert them from the copy.")
+        }
         guards.append(
             ScriptGuard(
-                condition: "(SELECT COUNT(*) FROM \(table.name.quoted)) >= \(total) AND \(hasRow)",
+                condition: "(SELECT COUNT(*) FROM \(table.name.quoted)) >= \(presentCount + restoredCount) AND \(hasRow)",
                 reason: "Nothing was changed: \(table.name.plain) already has the restored rows"))
     }
 }

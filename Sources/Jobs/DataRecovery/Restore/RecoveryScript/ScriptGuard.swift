@@ -61,7 +61,7 @@ struct ScriptGuard {
             + " \(names(table, "event_object_schema", "event_object_table")) AND event_manipulation IN (\(SQLText.list(events)))"
         return ScriptGuard(
             condition: "(\(sum)) <> \(try session.value(sum))",
-            reason: "Nothing was changed: the triggers of \(table.plain) differ. Run kingbus-ctl restore again; both accounts need TRIGGER")
+            reason: "Nothing was changed: the triggers of \(table.plain) differ. Run kingbus-ctl restore again. Both accounts need TRIGGER")
     }
 
     private static func names(_ table: TableName, _ database: String, _ name: String) -> String {

@@ -45,6 +45,8 @@ struct ValueProbe {
     func initialValue(of definition: String, type: String) throws(ToolError) -> String? {
         let computed = /(?i)\b(DEFAULT\s*(\(|CURRENT_TIMESTAMP|NOW|LOCALTIME)|AUTO_INCREMENT|SERIAL)/
         guard definition.unicodeScalars.allSatisfy(\.isASCII), !definition.contains(computed) else { return nil }
+        // These have no empty value, so the result depends on the algorithm of the ALTER TABLE.
+        guard !type.contains(/^(json|geom|point|line|polygon|multi|vector).*NOT NULL/) else { return nil }
         let statements = [
             "CREATE TEMPORARY TABLE \(table) (a INT) \(present.textOptions) SELECT 1 a", "ALTER TABLE \(table) ADD b \(definition)",
             "ALTER TABLE \(table) MODIFY b \(type)",
