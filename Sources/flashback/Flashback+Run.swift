@@ -49,7 +49,8 @@ extension Flashback {
         engine.givesNewKeys = noPrimaryKey
         engine.hints = identity.hints
         engine.trustsValues = target.trustValues
-        engine.stopsOnMissingRow = stopOnMissingRow
+        engine.isPlain = plain
+        engine.firesTriggers = !mode.hasTarget && target.triggers == .fire
         engine.usesDefaults = useDefaults
         engine.writerZone = zone.writerTimeZone
         engine.passwordFile = passwordFile

@@ -44,8 +44,9 @@ extension Flashback {
             throw ValidationError("--old-schema points to the current schema; specify a dump or server from before the tables were altered")
         }
         guard !identity.trustOldSchema || oldSchema != nil else { throw ValidationError("--trust-old-schema requires --old-schema") }
-        guard !stopOnMissingRow || output == .sql && !mode.hasTarget else {
-            throw ValidationError("--stop-on-missing-row is only for SQL output; --repair always detects missing rows")
+        guard !plain || output == .sql && !mode.hasTarget else { throw ValidationError("--plain is only for SQL output") }
+        guard target.triggers != .fire || output == .sql else {
+            throw ValidationError("binlog output cannot fire triggers; omit --triggers")
         }
         guard !useDefaults || output == .sql else { throw ValidationError("--use-defaults cannot be used with binlog output") }
         guard zone.writerTimeZone == nil || output == .sql else {

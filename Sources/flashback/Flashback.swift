@@ -39,8 +39,8 @@ struct Flashback: ParsableCommand {
         help: "With --type delete: give the restored rows new AUTO_INCREMENT keys, if other rows have taken the old keys.")
     var noPrimaryKey = false
 
-    @Flag(help: "Write SQL that stops with an error at the first statement that finds no row. That transaction is rolled back.")
-    var stopOnMissingRow = false
+    @Flag(help: "Write plain SQL for editing. It checks nothing: it overwrites later changes, fires triggers, and ignores missing rows.")
+    var plain = false
 
     @Flag(
         help: ArgumentHelp(

@@ -51,8 +51,11 @@ enum HelpText {
 
         Without --repair, the output undoes the last transaction first and preserves transaction boundaries. It is either SQL for mysql \
         or mariadb, which works with any session settings, or a binlog file for mysqlbinlog or mariadb-binlog. SQL requires column \
-        names. A binlog has them only with binlog_row_metadata=FULL (MySQL's default is MINIMAL); otherwise add --schema. Triggers \
-        fire again when the SQL runs, although the binlog already contains their effects. A binlog file does not fire triggers.
+        names. A binlog has them only with binlog_row_metadata=FULL (MySQL's default is MINIMAL); otherwise add --schema.
+
+        Before it writes, the SQL checks the server for triggers, cascading foreign keys and altered columns. It stops at the first row \
+        whose replaced values were changed since, and rolls that transaction back. A binlog file fires no triggers, but cannot check \
+        anything: it is refused if the inputs contain a later change of the same rows.
 
         From a node's data directory, only committed transactions are undone. For XA transactions, --since and --until use the time of \
         the XA COMMIT; --gtid and --exclude-gtid accept the GTID of the XA COMMIT or of the XA PREPARE. An XA transaction cannot be \

@@ -39,7 +39,8 @@ struct TargetOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "With --repair: how to treat triggers. keep: keep the rows that triggers added to an audit trail. undo: undo all trigger "
-                + "effects. fire: fire triggers during the repair, and keep their earlier effects. (default: keep)", valueName: "action"))
+                + "effects. fire: fire triggers during the repair, and keep their earlier effects. SQL output accepts only "
+                + "fire, and then does not stop at triggers. (default: keep)", valueName: "action"))
     var triggers: TriggerRule?
 
     @Flag(
@@ -169,7 +170,7 @@ struct TargetOptions: ParsableArguments {
                 "--conflicts": conflicts != nil, "--part-rows": partRows != nil, "--replica": !replica.isEmpty,
                 "--trust-values": trustValues,
                 "--column": !column.isEmpty, "--exclude-column": !excludeColumn.isEmpty, "--exclude-rest": excludeRest,
-                "--triggers": triggers != nil, "--on-conflict": onConflict != nil,
+                "--triggers": triggers != nil && (mode != nil || triggers != .fire), "--on-conflict": onConflict != nil,
             ])
         found += only(for: "--repair", repair != nil, ["--whole-rows": wholeRows])
         found += only(for: "--verify", mode == .verifyUndone, ["--undone": undone])

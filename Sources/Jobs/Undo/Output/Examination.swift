@@ -13,11 +13,15 @@ struct Examination: SharedOutput, ~Copyable {
     private var serverVersion = ""
     private var reversal = RowsReversal()
     private var table: RowExamination?
+    /// Nil unless the findings need a survey.
+    private var surveyor: Surveyor?
 
     /// - Parameters:
     ///   - findings: Takes what is found, in the order of the queue.
-    init(_ findings: Findings, _ queue: WorkQueue, _ rules: RowExamination.Rules) {
+    ///   - surveys: Whether to fill in ``Findings/survey``.
+    init(_ findings: Findings, _ queue: WorkQueue, _ rules: RowExamination.Rules, surveys: Bool) {
         all = findings
+        surveyor = surveys ? Surveyor() : nil
         self.queue = queue
         self.rules = rules
         droppedKey = rules.schema?.definitions?.droppedKey
@@ -31,6 +35,7 @@ struct Examination: SharedOutput, ~Copyable {
     mutating func enter(_ format: FileFormat) {
         serverVersion = format.description.serverVersion
         table = nil
+        surveyor?.enter(format)
     }
 
     static var takesTables: Bool { false }
@@ -53,6 +58,7 @@ struct Examination: SharedOutput, ~Copyable {
         }
         guard try table?.examine(event, plan.event, findings) ?? true else { return }
         try reversal.check(event, header, plan)
+        try surveyor?.record(event, header, plan)
     }
 
     mutating func endStatement() {}
@@ -70,6 +76,7 @@ struct Examination: SharedOutput, ~Copyable {
 
     mutating func finish() throws(ToolError) {
         findings.endTransaction()
+        if let survey = surveyor?.removeSurvey() { findings.survey = survey }
         try queue.awaitTurn(of: number)
         all.append(findings)
     }

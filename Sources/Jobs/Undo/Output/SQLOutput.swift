@@ -3,10 +3,15 @@ import Common
 import Glibc
 
 /// Writes SQL that undoes transactions, one statement for each row.
+///
+/// Unless it is plain, the script guards itself: ``ScriptGuards`` query the server first, ``GuardedTable`` compares the values that a
+/// statement replaces, and ``StatementChain`` commits only whole transactions.
 struct SQLOutput: SharedOutput, ~Copyable {
     private static let bufferBytes = 2 << 20
     /// The rows of shorter events are written in their order and then reversed. The rows of longer events are read one by one.
     private static let maxBufferedEventBytes = 1 << 20
+    /// The rows of longer events get one query for child rows each, because the query repeats their keys in one string.
+    private static let maxJointlyCheckedBytes = 64 << 10
 
     /// The output of a thread's statements, and the error if it could not be written while a statement was being created.
     private final class Destination {
@@ -42,32 +47,30 @@ struct SQLOutput: SharedOutput, ~Copyable {
     private var rowEnds: [Int] = []
     private let rows = BackwardRows()
     private var tables = UndoTableCache(comparesAll: false)
-    private var isInTransaction = false
     /// The rows of the open transaction.
     private var rowCount: UInt64 = 0
     /// The last time in a comment, in seconds since 1970, and its text.
     private var time: (seconds: UInt64, text: [UInt8]) = (.max, [])
-    private var checksForeignKeys = false
-    /// Whether the session has the SQL mode NO_BACKSLASH_ESCAPES: a backslash in quotes is an ordinary character.
-    private var hasNoBackslashEscapes = false
+    private var session: ScriptSession
     private var foreignKeys: ForeignKeyChecks
-    private var zone: SessionZone
     private let givesNewKeys: Bool
-    private let stopsOnMissingRow: Bool
+    /// Nil for plain statements.
+    private var guarded: GuardedTables?
 
     /// See ``Plan/keepsLaterRows``, and the properties of ``UndoEngine``.
     struct Settings {
         var keepsLaterRows: Bool
         var givesNewKeys: Bool
-        var stopsOnMissingRow: Bool
         var writerZone: WriterZone
+        /// Nil for plain statements.
+        var guards: ScriptGuards?
     }
 
     /// - Parameter queue: Gives each thread its turn to write to the file.
     init(_ file: SQLFile, _ queue: WorkQueue, _ settings: Settings) {
         givesNewKeys = settings.givesNewKeys
-        stopsOnMissingRow = settings.stopsOnMissingRow
-        zone = SessionZone(writers: settings.writerZone)
+        guarded = settings.guards.map { GuardedTables($0.foreignKeys.rules) }
+        session = ScriptSession(isGuarded: settings.guards != nil, writers: settings.writerZone)
         foreignKeys = ForeignKeyChecks(keepsLaterRows: settings.keepsLaterRows)
         let destination = Destination(file, queue)
         self.destination = destination
@@ -95,6 +98,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
     /// Writes a comment for the person who reviews the script. The rows are read before their GTID, so it follows them.
     mutating func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) throws(CodecError) {
         guard rowCount > 0 else { return }
+        if guarded != nil { session.commit(in: &sink) }
         var seconds = UInt64(header.timestamp)
         sink.append("-- undone above: ")
         sink.append(decimal: rowCount)
@@ -120,16 +124,14 @@ struct SQLOutput: SharedOutput, ~Copyable {
     }
 
     mutating func endTransaction() {
-        if isInTransaction { sink.append("COMMIT;\n") }
-        (isInTransaction, rowCount) = (false, 0)
+        session.commit(in: &sink)
+        rowCount = 0
     }
 
     mutating func finish() throws(ToolError) {
         endTransaction()
         // The statements of the next thread need the settings that the beginning of the script makes.
-        setForeignKeyChecks(false)
-        setSQLMode(hasNoBackslashEscapes: false)
-        setTimeZoneToUTC()
+        session.reset(in: &sink)
         destination.write(sink.bytes)
         sink.removeAll()
         try makeRoom()
@@ -140,222 +142,111 @@ struct SQLOutput: SharedOutput, ~Copyable {
     mutating func undo(
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
-        let (changes, rowPlan) = plan
-        if !isInTransaction { sink.append("BEGIN;\n") }
-        isInTransaction = true
-        setForeignKeyChecks(foreignKeys.areMade(for: changes))
+        session.begin(in: &sink)
         let table = tables.table(plan)
-        setSQLMode(hasNoBackslashEscapes: table.needsPlainBackslashes)
-        let newKey = givesNewKeys ? UndoTable.integerKey(of: table.map) : nil
-        if table.zoned == nil { setTimeZoneToUTC() }
-        if table.zoned != nil || stopsOnMissingRow || table.isFoundByShiftedTime {
-            return try undoWithChecks(event, plan, table, newKey: newKey)
+        let guarded = guarded?.table(table, for: plan.event)
+        var checks = guarded?.foreignKeyChecks(for: plan.event) ?? (foreignKeys.areMade(for: plan.event) ? .on : .off)
+        if plan.event.action.kind == .update, let guarded, let keyUpdates = guarded.rule.keyUpdates {
+            eventStatements.removeAll()
+            var rows = try RowReader(event, event: plan.event, plan: plan.plan)
+            while try rows.next() { if guarded.changesKey(rows) { appendParent(rows, table) } }
+            if eventStatements.count > 0 {
+                session.checkLater(keyUpdates.orphanCheck, of: eventStatements.bytes.array, in: &sink)
+                checks = keyUpdates.checks
+            }
         }
-        if event.byteCount > Self.maxBufferedEventBytes { return try undoUnbuffered(event, plan, table, newKey: newKey) }
+        session.set(checks, in: &sink)
+        let newKey = givesNewKeys ? UndoTable.integerKey(of: table.map) : nil
+        if table.zoned == nil { session.setTimeZoneToUTC(in: &sink) }
+        session.setSQLMode(isStrict: guarded?.hasExpressions == false, hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
+        var childCheck = plan.event.action == .insert ? guarded?.rule.childCheck : nil
+        if event.byteCount <= Self.maxJointlyCheckedBytes, let variable = childCheck {
+            eventStatements.removeAll()
+            var rows = try RowReader(event, event: plan.event, plan: plan.plan)
+            while try rows.next() { appendParent(rows, table) }
+            session.checkChildren(variable, of: eventStatements.unsafeBytes, in: &sink)
+            childCheck = nil
+        }
+        if table.zoned == nil, childCheck == nil, event.byteCount <= Self.maxBufferedEventBytes,
+            try undoBuffered(event, plan, table, guarded, newKey: newKey)
+        {
+            return
+        }
+        try rows.forEach(of: event, plan) { row in undo(row, table, guarded, newKey: newKey, childCheck: childCheck) }
+    }
+
+    /// Adds the condition that finds a row to those in ``eventStatements``.
+    private mutating func appendParent(_ row: borrowing RowReader, _ table: UndoTable) {
+        if eventStatements.count > 0 { eventStatements.append(" OR ") }
+        Self.writeCondition(row, table, &writer, into: &eventStatements)
+    }
+
+    /// Writes the statements of an event in the order of its rows, and then reverses them.
+    ///
+    /// - Returns: False if a row needs a setting of its own. Nothing was written then.
+    private mutating func undoBuffered(
+        _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, _ guarded: GuardedTable?, newKey: Int?
+    ) throws(CodecError) -> Bool {
         eventStatements.removeAll()
         if !rowEnds.isEmpty { rowEnds.removeAll(keepingCapacity: true) }
-        var rows = try RowReader(event, event: changes, plan: rowPlan)
+        var rows = try RowReader(event, event: plan.event, plan: plan.plan)
         while try rows.next() {
-            Self.write(rows, table, newKey: newKey, &writer, into: &eventStatements)
+            if let guarded {
+                if guarded.hasDelicateColumns, guarded.needsLenientMode(rows) { return false }
+                if Self.needsStatement(rows, table) { guarded.write(rows, newKey: newKey, &writer, into: &eventStatements) }
+            } else {
+                Self.write(rows, table, newKey: newKey, &writer, into: &eventStatements)
+            }
             rowEnds.append(eventStatements.count)
         }
         rowCount += UInt64(rowEnds.count)
         for index in rowEnds.indices.reversed() {
             let start = index == 0 ? 0 : rowEnds[index - 1]
+            guard start < rowEnds[index] else { continue }
             sink.append(UnsafeRawBufferPointer(rebasing: eventStatements.unsafeBytes[start..<rowEnds[index]]).bytes)
+            session.endWrite(isInsert: plan.event.action == .delete, in: &sink)
         }
         eventStatements.removeAll(keeping: Self.bufferBytes)
-    }
-
-    /// Writes the rows of a long event directly to the output, so that only the event is in memory.
-    private mutating func undoUnbuffered(
-        _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, newKey: Int?
-    ) throws(CodecError) {
-        try rows.forEach(of: event, plan) { row in
-            rowCount += 1
-            Self.write(row, table, newKey: newKey, &writer, into: &sink)
-        }
-    }
-
-    /// Writes each row with the statements that it needs before and after it.
-    private mutating func undoWithChecks(
-        _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, newKey: Int?
-    ) throws(CodecError) {
-        try rows.forEach(of: event, plan) { row in
-            rowCount += 1
-            guard Self.needsStatement(row, table) else { return }
-            if let zoned = table.zoned, zone.appendSetting(for: row, zoned, into: &sink) {
-                sink.append(";\n")
-                OffsetStop.append(for: row, table, in: zone, &writer, into: &sink)
-            }
-            Self.write(row, table, newKey: newKey, &writer, into: &sink)
-            if stopsOnMissingRow || table.isFoundByShiftedTime, row.event.hasAfter { appendStopOnMissingRow(row, table) }
-            table.zoned?.appendCheck(of: row, &writer, into: &sink)
-        }
-    }
-
-    private mutating func appendStopOnMissingRow(_ row: borrowing RowReader, _ table: UndoTable) {
-        sink.append(contentsOf: ScriptStop.head)
-        sink.append("ROW_COUNT()<1")
-        // ROW_COUNT does not count a row that already had its old values. Only a key can find such a row.
-        if row.event.hasBefore, table.isFoundByKey {
-            sink.append(" AND NOT EXISTS(SELECT 1 FROM ")
-            sink.append(contentsOf: table.quotedName)
-            sink.append(" WHERE ")
-            Self.writeCondition(row, table, &writer, into: &sink)
-            sink.append(")")
-        }
-        sink.append(contentsOf: table.missingRowStop)
-    }
-
-    private mutating func setTimeZoneToUTC() {
-        if let setting = zone.setting(isWriters: false) { sink.append(utf8: "\(setting);\n") }
-    }
-
-    private mutating func setForeignKeyChecks(_ isOn: Bool) {
-        guard isOn != checksForeignKeys else { return }
-        checksForeignKeys = isOn
-        sink.append(isOn ? "SET @@SESSION.foreign_key_checks=1;\n" : "SET @@SESSION.foreign_key_checks=0;\n")
-    }
-
-    private mutating func setSQLMode(hasNoBackslashEscapes: Bool) {
-        guard hasNoBackslashEscapes != self.hasNoBackslashEscapes else { return }
-        self.hasNoBackslashEscapes = hasNoBackslashEscapes
-        sink.append(utf8: RowSession.setSQLMode(hasPlainBackslashes: hasNoBackslashEscapes))
-    }
-
-    /// Appends the statement that undoes a row's change; none for an update that changed nothing.
-    ///
-    /// - Parameter newKey: The column that gets a new value from AUTO_INCREMENT if a row is inserted; nil for none. It is set to NULL,
-    ///   because the server refuses that if the column is not AUTO_INCREMENT. If the column were left out, the server might store 0.
-    static func write(
-        _ rows: borrowing RowReader, _ table: UndoTable, newKey: Int? = nil, _ writer: inout ValueWriter, into sink: inout ByteSink
-    ) {
-        switch rows.event.action {
-        case .delete:
-            sink.append(contentsOf: table.insertPrefix)
-            writeValues(rows, table, newKey: newKey, &writer, into: &sink)
-            sink.append(");\n")
-        case .insert:
-            sink.append(contentsOf: table.deleteHead)
-            writeCondition(rows, table, &writer, into: &sink)
-            sink.append(" LIMIT 1;\n")
-        case .update, .partialUpdate:
-            guard writeAssignments(rows, table, &writer, into: &sink) else { return }
-            sink.append(" WHERE ")
-            writeCondition(rows, table, &writer, into: &sink)
-            sink.append(" LIMIT 1;\n")
-        }
-    }
-
-    /// Appends the values of a deleted row, with commas between them.
-    @inline(__always)
-    static func writeValues(
-        _ rows: borrowing RowReader, _ table: UndoTable, newKey: Int?, _ writer: inout ValueWriter, into sink: inout ByteSink
-    ) {
-        var isFirst = true
-        for index in 0..<rows.beforeCount {
-            let value = rows.before(index)
-            guard table.isNamed[value.columnIndex] else { continue }
-            table.values.append(value.columnIndex, isFirst: isFirst, to: &sink)
-            if value.columnIndex == newKey { sink.append("NULL") } else { writer.write(value, as: .sql, into: &sink) }
-            isFirst = false
-        }
-    }
-
-    /// Whether ``write(_:_:newKey:_:into:)`` appends a statement.
-    @inline(__always)
-    static func needsStatement(_ rows: borrowing RowReader, _ table: UndoTable) -> Bool {
-        guard rows.event.hasBefore, rows.event.hasAfter else { return true }
-        for index in 0..<rows.afterCount {
-            let value = rows.after(index)
-            if table.isNamed[value.columnIndex], !value.isSame(as: rows.before(table.beforeIndices[value.columnIndex])) { return true }
-        }
-        return false
-    }
-
-    /// Appends the beginning of an UPDATE that sets only changed columns, because some cannot be set, such as generated ones. Returns false
-    /// and appends nothing if nothing has changed.
-    private static func writeAssignments(
-        _ rows: borrowing RowReader, _ table: UndoTable, _ writer: inout ValueWriter, into sink: inout ByteSink
-    ) -> Bool {
-        guard needsStatement(rows, table) else { return false }
-        sink.append(contentsOf: table.updatePrefix)
-        var isFirst = true
-        for index in 0..<rows.beforeCount {
-            let value = rows.before(index)
-            let column = value.columnIndex
-            guard table.isNamed[column] else { continue }
-            let after = table.afterIndices[column]
-            let isChanged = after >= 0 && !rows.after(after).isSame(as: value)
-            guard isChanged || table.changesByItself[column] else { continue }
-            table.assignments.append(column, isFirst: isFirst, to: &sink)
-            // `c`=`c` stops ON UPDATE CURRENT_TIMESTAMP. The logged value would also erase a time that was written later.
-            if isChanged { writer.write(value, as: .sql, into: &sink) } else { sink.append(contentsOf: table.names[column]) }
-            isFirst = false
-        }
         return true
     }
 
-    /// Appends the condition that finds the row as it is after the change.
-    static func writeCondition(
-        _ rows: borrowing RowReader, _ table: UndoTable, _ writer: inout ValueWriter, into sink: inout ByteSink
-    ) {
-        writeCondition(on: table.conditionColumns, table.conditionLabels, isFirst: true, rows, table, &writer, into: &sink)
-        writeCondition(on: table.comparedColumns, table.comparedLabels, isFirst: false, rows, table, &writer, into: &sink)
-    }
-
-    /// Appends conditions on some columns.
+    /// Writes a row directly to the output, with the statements that it needs before and after it.
     ///
-    /// - Parameters:
-    ///   - isFirst: Whether there is no condition before them.
-    ///   - isBefore: Whether to compare with the values before the change, and not with those after it.
-    static func writeCondition(
-        on columns: [Int], _ labels: ColumnLabels, isFirst: Bool, before isBefore: Bool = false, _ rows: borrowing RowReader,
-        _ table: UndoTable, _ writer: inout ValueWriter, into sink: inout ByteSink
-    ) {
-        var isFirst = isFirst
-        for column in columns where !table.comparesAll || isExact(column, before: isBefore, rows, table) {
-            let isSpecial = table.hasSpecialCondition[column]
-            if isSpecial, isBeyondFloat(column, before: isBefore, rows, table) {
-                table.floatLabels.append(column, isFirst: isFirst, to: &sink)
-            } else {
-                labels.append(column, isFirst: isFirst, to: &sink)
-            }
-            isFirst = false
-            write(column, before: isBefore, rows, table, &writer, into: &sink)
-            if isSpecial { sink.append(contentsOf: table.ending(column, labels)) }
+    /// - Parameter childCheck: See ``ForeignKeyGuards/Rule/childCheck``; nil if the row needs no query of its own.
+    private mutating func undo(_ row: borrowing RowReader, _ table: UndoTable, _ guarded: GuardedTable?, newKey: Int?, childCheck: String?)
+    {
+        rowCount += 1
+        guard Self.needsStatement(row, table) else { return }
+        if let guarded, guarded.hasDelicateColumns, !guarded.hasExpressions {
+            session.setSQLMode(isStrict: !guarded.needsLenientMode(row), hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
         }
-        if isFirst { sink.append("1") }
-    }
-
-    /// Whether a column is a FLOAT with a value that MySQL does not find by comparing it: see ``FloatLimit``.
-    private static func isBeyondFloat(
-        _ column: Int, before isBefore: Bool, _ rows: borrowing RowReader, _ table: UndoTable
-    ) -> Bool {
-        let after = table.afterIndices[column]
-        if after >= 0, !isBefore { return FloatLimit.isBeyond(rows.after(after), table.wholeDigits[column]) }
-        return FloatLimit.isBeyond(rows.before(table.beforeIndices[column]), table.wholeDigits[column])
-    }
-
-    /// Whether SQL can create the row's value in a column. It cannot create JSON with values of some types.
-    private static func isExact(_ column: Int, before isBefore: Bool, _ rows: borrowing RowReader, _ table: UndoTable) -> Bool {
-        guard table.map.columns[column].type == .json else { return true }
-        let after = table.afterIndices[column]
-        if after >= 0, !isBefore { return (try? rows.after(after).isExactInSQL()) ?? false }
-        return (try? rows.before(table.beforeIndices[column]).isExactInSQL()) ?? false
-    }
-
-    /// Appends the value of a column after the change, or before it.
-    static func write(
-        _ column: Int, before isBefore: Bool = false, _ rows: borrowing RowReader, _ table: UndoTable, _ writer: inout ValueWriter,
-        into sink: inout ByteSink
-    ) {
-        let after = table.afterIndices[column]
-        if after >= 0, !isBefore {
-            writer.write(rows.after(after), as: .sql, into: &sink)
+        eventStatements.removeAll(keeping: Self.bufferBytes)
+        if let zoned = table.zoned, session.zone.appendSetting(for: row, zoned, into: &eventStatements) {
+            eventStatements.append(";\n")
+            moveCheck()
+            OffsetStop.append(for: row, table, in: session.zone, &writer, into: &eventStatements)
+            moveCheck()
+        }
+        if let childCheck {
+            appendParent(row, table)
+            session.checkChildren(childCheck, of: eventStatements.unsafeBytes, in: &sink)
+            eventStatements.removeAll()
+        }
+        if let guarded {
+            guarded.write(row, newKey: newKey, &writer, into: &sink)
         } else {
-            writer.write(rows.before(table.beforeIndices[column]), as: .sql, into: &sink)
+            Self.write(row, table, newKey: newKey, &writer, into: &sink)
         }
+        session.endWrite(isInsert: row.event.action == .delete, in: &sink)
+        table.zoned?.appendCheck(of: row, &writer, into: &eventStatements)
+        moveCheck()
+    }
+
+    /// Moves the statement in ``eventStatements`` to the output, if there is one. Its error stops the script.
+    private mutating func moveCheck() {
+        guard eventStatements.count > 0 else { return }
+        session.beginCheck(in: &sink)
+        sink.append(eventStatements)
+        eventStatements.removeAll()
     }
 }

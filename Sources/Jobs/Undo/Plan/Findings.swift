@@ -15,6 +15,8 @@ final class Findings: @unchecked Sendable {
     var inexactStatements: [TableName: Set<String>] = [:]
     /// See ``Plan/filledBySQL``.
     var filledBySQL: Set<TableName> = []
+    /// For ``UndoEngine/isGuarded`` SQL.
+    var survey = ScriptSurvey()
     /// See ``Cascades/risksToKeptRows(of:)``. Each has the place of one event.
     private var risksToKeptRows: [String: EventPlace] = [:]
 
@@ -70,6 +72,7 @@ final class Findings: @unchecked Sendable {
         keptTables.formUnion(next.keptTables)
         zonedTables.formUnion(next.zonedTables)
         filledBySQL.formUnion(next.filledBySQL)
+        survey.formUnion(next.survey)
         inexactStatements.merge(next.inexactStatements) { $0.union($1) }
         risksToKeptRows.merge(next.risksToKeptRows) { first, _ in first }
         for warning in next.warnings { warn(warning) }

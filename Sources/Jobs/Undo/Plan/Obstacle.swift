@@ -12,6 +12,8 @@ struct Obstacle: Hashable, Sendable {
     var dependsOnCopy = false
     /// Whether `--ignore-cascades` passes it.
     var isOfCascade = false
+    /// Whether it is a later change that binlog output would overwrite.
+    var isOfLaterChange = false
     /// The end of the message if it names another output, with its punctuation. A rewind leaves it out, because a node has no such choice.
     var outputAdvice = ""
 

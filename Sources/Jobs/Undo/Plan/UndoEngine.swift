@@ -25,8 +25,14 @@ package struct UndoEngine {
     /// Whether deleted rows come back under new keys from the server. This is for SQL, and for DELETEs only: to undo a change before the
     /// DELETE, the old key is needed.
     package var givesNewKeys = false
-    /// Whether SQL stops at a statement that finds no row.
-    package var stopsOnMissingRow = false
+    /// Whether SQL has only the statements that change rows, without ``ScriptGuards`` and comparisons.
+    package var isPlain: Bool = false
+    /// Whether SQL may fire triggers.
+    package var firesTriggers: Bool = false
+    /// Whether the output is SQL that queries the server before it writes. It needs no warnings about what the inputs do not show.
+    var isGuarded: Bool { output == .sql && !isPlain && !mode.hasTarget }
+    /// Whether the output is a binlog file. A server applies its rows without comparing them.
+    var writesBinlog: Bool { output == .binlog && !mode.hasTarget }
     /// Whether a restored row gets today's default in a column that was added later, if its right value there is not known.
     package var usesDefaults = false
     /// The value of `--writer-time-zone`.

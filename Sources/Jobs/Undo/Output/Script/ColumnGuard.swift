@@ -1,0 +1,58 @@
+import BinlogInput
+import Common
+
+/// Stops rollback SQL if a column is missing, or cannot hold its former values any more. Strict mode is not enough: a server rounds
+/// numbers and times without an error. A column that was only widened passes.
+enum ColumnGuard {
+    static func make(for table: TableName, _ columns: Set<TableMapEvent.Column>) -> ScriptGuards.Guard {
+        var demands: [String: Set<String>] = [:]
+        for column in columns where !column.isGenerated {
+            if let name = column.name { demands[name, default: []].formUnion(conditions(for: column)) }
+        }
+        let fits = demands.sorted { $0.key < $1.key }.map { name, conditions in
+            "\n  OR " + (["COLUMN_NAME=\(ScriptGuards.literal(name))"] + conditions.sorted()).joined(separator: " AND ")
+        }
+        return ScriptGuards.Guard(
+            if: "(SELECT COUNT(*) FROM information_schema.COLUMNS WHERE \(ScriptGuards.condition(table)) AND (0\(fits.joined())))"
+                + "<\(demands.count)",
+            "This table was altered, or this account cannot read it. Use flashback --repair: \(table.quoted)")
+    }
+
+    private static let integerTypes: [(type: ColumnType, name: String)] = [
+        (.tiny, "tinyint"), (.short, "smallint"), (.int24, "mediumint"), (.long, "int"), (.longLong, "bigint"),
+    ]
+
+    /// Conditions on the column's row in `information_schema.COLUMNS`.
+    private static func conditions(for column: TableMapEvent.Column) -> [String] {
+        func isOneOf(_ names: [String]) -> String { "DATA_TYPE IN (\(SQLText.list(names)))" }
+        if let index = integerTypes.firstIndex(where: { $0.type == column.type }) { return [isOneOf(integerTypes[index...].map(\.name))] }
+        let size = column.metadata
+        switch column.type {
+        case .newDecimal:
+            let (precision, scale) = (size >> 8, size & 0xff)
+            return [isOneOf(["decimal"]), "NUMERIC_SCALE>=\(scale)", "NUMERIC_PRECISION>=NUMERIC_SCALE+\(precision - scale)"]
+        case .float: return [isOneOf(["float", "double"])]
+        case .double: return [isOneOf(["double"])]
+        case .bit: return [isOneOf(["bit"]), "NUMERIC_PRECISION>=\(size)"]
+        case .year: return [isOneOf(["year"])]
+        case .date, .newDate: return [isOneOf(["date", "datetime"])]
+        case .time, .time2: return [isOneOf(["time"]), "DATETIME_PRECISION>=\(size)"]
+        case .dateTime, .dateTime2: return [isOneOf(["datetime"]), "DATETIME_PRECISION>=\(size)"]
+        case .timestamp, .timestamp2: return [isOneOf(["timestamp"]), "DATETIME_PRECISION>=\(size)"]
+        case .enumeration: return [isOneOf(["enum"])]
+        case .set: return [isOneOf(["set"])]
+        case .json: return [isOneOf(["json"])]
+        case .varchar, .varString, .varcharCompressed, .tinyBlob, .blob, .mediumBlob, .longBlob, .blobCompressed:
+            return ["DATA_TYPE REGEXP '^var|text|blob'"] + length(of: column)
+        case .string where column.charset == .binary:
+            // MariaDB logs its address types as BINARY, and has no length for them.
+            return ["IF(DATA_TYPE='binary',CHARACTER_OCTET_LENGTH=\(size),DATA_TYPE REGEXP 'varbinary|blob|uuid|inet')"]
+        case .string: return ["DATA_TYPE REGEXP 'char|text|binary|uuid|inet'"] + length(of: column)
+        default: return []
+        }
+    }
+
+    private static func length(of column: TableMapEvent.Column) -> [String] {
+        [.varchar, .varString, .string].contains(column.type) ? ["(CHARACTER_OCTET_LENGTH<\(column.metadata)) IS NOT TRUE"] : []
+    }
+}

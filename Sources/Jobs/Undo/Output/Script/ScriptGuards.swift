@@ -1,0 +1,177 @@
+import BinlogInput
+import Common
+
+/// The statements with which rollback SQL queries the server before it writes, and what follows from them for its other statements.
+///
+/// A binlog shows neither triggers, nor foreign keys, nor what was altered after its end. A schema may be outdated when the script runs.
+struct ScriptGuards: Sendable {
+    /// An expression that is NULL if the script may run, and otherwise the reason why it stops.
+    struct Guard {
+        let sql: String
+
+        /// - Parameter reason: At most about 170 characters: the server cuts off the rest.
+        init(if condition: String, _ reason: String) { sql = "IF(\(condition),\n  \(ScriptGuards.literal(reason)),NULL)" }
+
+        /// - Parameters:
+        ///   - subject: An expression for the name that ends the message.
+        ///   - rows: The rest of a query, after `FROM`. Each of its rows is a reason to stop.
+        init(_ reason: String, naming subject: String, from rows: String) {
+            sql = "(SELECT CONCAT(\(ScriptGuards.literal(reason + ": ")),\(subject))\n  FROM \(rows) LIMIT 1)"
+        }
+    }
+
+    /// The `sql_mode` for rows that allow strict mode. The guards set it.
+    static let strictMode = "@kingbus_mode"
+
+    let foreignKeys: ForeignKeyGuards
+    private let tables: [(name: TableName, table: ScriptSurvey.Table)]
+    private let firesTriggers: Bool
+    /// Whether neither a schema nor the user has decided in which time zone rows are written.
+    private let lacksZone: Bool
+
+    /// - Parameter parents: See ``ForeignKeyGuards/init(_:_:parents:_:)``.
+    init(_ survey: ScriptSurvey, _ references: References, parents: Set<TableName>, _ options: UndoEngine) {
+        tables = survey.tables.map { ($0.key, $0.value) }.sorted { $0.name < $1.name }
+        foreignKeys = ForeignKeyGuards(tables, references, parents: parents, options)
+        firesTriggers = options.firesTriggers
+        lacksZone = options.schema == nil && options.writerZone == nil
+    }
+
+    /// A string that means the same in every `sql_mode`.
+    static func literal(_ text: String) -> String {
+        var sink = ByteSink(capacity: 256)
+        Array(text.utf8).withUnsafeBytes { sink.append(sqlText: $0) }
+        // Inside a version comment, a server that skips the comment would take these characters for its end.
+        let sql = sink.string.replacing("*/", with: "*' '/").replacing("/*", with: "/' '*")
+        return sql.hasPrefix("_utf8mb4'") ? String(sql.dropFirst("_utf8mb4".count)) : sql
+    }
+
+    /// The condition that two columns of information_schema name a table.
+    static func condition(_ table: TableName, _ database: String = "TABLE_SCHEMA", _ name: String = "TABLE_NAME") -> String {
+        "\(database)=\(literal(table.database)) AND \(name)=\(literal(table.table))"
+    }
+
+    /// The condition that a row of a privilege table is about this account, or about one of its active roles.
+    static let isOwnGrant = "(GRANTEE=@kingbus_account COLLATE utf8mb4_bin OR LOCATE(CONVERT(GRANTEE USING utf8mb4),@kingbus_roles))"
+
+    /// The SQL between the session's settings and the first transaction.
+    var text: String {
+        let guards = [Self.binlogFormat] + tables.flatMap { self.guards(for: $0.name, $0.table) } + foreignKeys.guards
+        let assignments = Self.account + [mode] + tables.flatMap { stamps(of: $0.name, $0.table) } + foreignKeys.assignments
+        // Each statement counts itself, so that an error of any kind prevents all writes.
+        let count = "@kingbus_passed=@kingbus_passed+1"
+        return """
+            # Checks. The first one fails if this session has an open transaction.
+            SET TRANSACTION READ WRITE;
+            SET @kingbus_passed=ROW_COUNT(),@@SESSION.group_concat_max_len=1048576;
+
+            """
+                + assignments.map { "SET \(count),\($0);\n" }.joined()
+                + guards.map { "SET \(count),@@SESSION.sql_safe_updates=IFNULL(CONCAT('Nothing was changed. ',\($0.sql)),'OFF');\n" }
+                .joined()
+                + "SET @@SESSION.sql_mode=\(Self.strictMode),@@SESSION.foreign_key_checks=1;\n"
+                + StatementChain.start(if: "@kingbus_passed=\(assignments.count + guards.count)")
+                    + """
+                    SELECT 'Undoing transactions. After an error, those above its line stay undone; use flashback --repair for the rest.' \
+                    AS flashback FROM DUAL WHERE @kingbus_ok;
+
+                    """
+    }
+
+    /// A replica would evaluate `ROW_COUNT()` in its own session.
+    private static let binlogFormat = Guard(
+        if: "@@GLOBAL.log_bin AND @@SESSION.sql_log_bin AND @@SESSION.binlog_format='STATEMENT'",
+        "Replicas need row events for this script: set binlog_format=ROW in this session")
+
+    /// The account and its roles, spelled as in the privilege tables.
+    private static let account = [
+        """
+        @kingbus_account=CONVERT(CONCAT('''',LEFT(CURRENT_USER(),CHAR_LENGTH(CURRENT_USER())-LOCATE('@',REVERSE(CURRENT_USER()))),
+          '''@''',SUBSTRING_INDEX(CURRENT_USER(),'@',-1),'''') USING utf8mb4),
+          @kingbus_roles=''/*!80000 ,@kingbus_roles=CONVERT(REPLACE(CURRENT_ROLE(),x'60','''') USING utf8mb4)*/
+        """
+    ]
+
+    /// MariaDB ignores a value for a generated column, but only outside of strict mode.
+    private var mode: String {
+        let generated = tables.compactMap { generatedColumns(of: $0.name, $0.table) }.map { "\n  OR EXISTS(SELECT 1 FROM \($0))" }
+        return "\(Self.strictMode)=CONCAT('\(RowSession.sqlMode)',IF(VERSION() LIKE '%MariaDB%' AND (0\(generated.joined())),"
+            + "'',',STRICT_ALL_TABLES'))"
+    }
+
+    /// The rest of a query for generated columns that the script takes for ordinary ones; nil if it writes no values.
+    private func generatedColumns(of name: TableName, _ table: ScriptSurvey.Table) -> String? {
+        let names = Set(table.columns.filter { !$0.isGenerated }.compactMap(\.name)).sorted().map(Self.literal)
+        guard table.kinds != [.insert], !names.isEmpty else { return nil }
+        return "information_schema.COLUMNS WHERE \(Self.condition(name)) AND EXTRA REGEXP 'VIRTUAL|STORED|PERSISTENT'"
+            + " AND COLUMN_NAME IN (\(names.joined(separator: ",")))"
+    }
+
+    private func stamps(of name: TableName, _ table: ScriptSurvey.Table) -> [String] {
+        guard table.kinds.contains(.update) else { return [] }
+        let times = table.columns.filter { $0.isTimestamp || [.dateTime, .dateTime2].contains($0.type) }
+        return Set(times.compactMap(\.name)).sorted().map { column in
+            "\(ScriptVariable.isStamp(column, of: name))=EXISTS(SELECT 1 FROM information_schema.COLUMNS\n"
+                + "  WHERE \(Self.condition(name)) AND COLUMN_NAME=\(Self.literal(column)) AND EXTRA LIKE '%on update%')"
+        }
+    }
+
+    private func guards(for name: TableName, _ table: ScriptSurvey.Table) -> [Guard] {
+        var guards = [
+            ColumnGuard.make(for: name, table.columns),
+            Guard(
+                if: "EXISTS(SELECT 1 FROM information_schema.TABLES WHERE \(Self.condition(name))\n"
+                    + "  AND ENGINE IN (SELECT ENGINE FROM information_schema.ENGINES WHERE TRANSACTIONS='NO'))",
+                "This table cannot roll back after a conflict. Check its rows with flashback --verify, then use --plain: \(name.quoted)"),
+        ]
+        if !firesTriggers { guards += Self.triggers(of: name, table.kinds) }
+        // The server reports this itself for an UPDATE, which writes only changed columns.
+        if table.kinds.contains(.delete), let rows = generatedColumns(of: name, table) {
+            guards.append(
+                Guard(
+                    if: "VERSION() NOT LIKE '%MariaDB%' AND EXISTS(SELECT 1 FROM \(rows))",
+                    "This table has generated columns. Use flashback --repair, or add --schema: \(name.quoted)"))
+        }
+        if lacksZone, let zone = Self.zone(of: name, table.columns) { guards.append(zone) }
+        return guards
+    }
+
+    private static func triggers(of name: TableName, _ kinds: Set<RowsEvent.Action>) -> [Guard] {
+        let statements = kinds.map { "'\($0.undoingStatement)'" }.sorted().joined(separator: ",")
+        func grant(_ view: String, _ condition: String) -> String {
+            "EXISTS(SELECT 1 FROM information_schema.\(view)_PRIVILEGES WHERE PRIVILEGE_TYPE='TRIGGER'\(condition)\n    AND \(isOwnGrant))"
+        }
+        let triggers = "information_schema.TRIGGERS WHERE "
+        let ofTable = triggers + condition(name, "EVENT_OBJECT_SCHEMA", "EVENT_OBJECT_TABLE")
+        let proofs = [
+            grant("USER", ""), grant("SCHEMA", " AND \(literal(name.database)) LIKE TABLE_SCHEMA"),
+            grant("TABLE", " AND \(condition(name))"),
+            // The grants of a role may be hidden. Each server has triggers in sys, which an account sees with a global privilege.
+            "EXISTS(SELECT 1 FROM \(triggers)EVENT_OBJECT_SCHEMA='sys')", "EXISTS(SELECT 1 FROM \(ofTable))",
+        ]
+        return [
+            Guard(
+                // MariaDB 10.11 shows triggers to each account that may write to the table.
+                if: "NOT(\(proofs.joined(separator: "\n  OR "))/*M!101100 OR 1*/)",
+                "To check for triggers, this account itself needs the TRIGGER privilege on \(name.quoted). Or use --triggers fire"),
+            Guard(
+                "A trigger would fire again. Use flashback --repair, which fires none, or --triggers fire", naming: "TRIGGER_NAME",
+                from: "\(ofTable) AND EVENT_MANIPULATION IN (\(statements))"),
+        ]
+    }
+
+    /// The script writes in UTC. An expression that reads a TIMESTAMP would get another result than in the server's default zone.
+    private static func zone(of name: TableName, _ columns: Set<TableMapEvent.Column>) -> Guard? {
+        let times = Set(columns.filter(\.isTimestamp).compactMap(\.name)).sorted()
+        guard !times.isEmpty else { return nil }
+        func reads(_ view: String, _ expression: String) -> String {
+            let found = times.map { "LOCATE(\(literal(SQLText.identifier($0))),\(expression))" }.joined(separator: " OR ")
+            return "EXISTS(SELECT 1 FROM information_schema.\(view) WHERE \(condition(name)) AND (\(found)))"
+        }
+        let isUTC = ["NOW()", "NOW()-INTERVAL 6 MONTH"].map { "\($0)=CONVERT_TZ(\($0),'+00:00',@@GLOBAL.time_zone)" }
+        return Guard(
+            if: "NOT(\(isUTC.joined(separator: " AND ")))\n  AND (\(reads("COLUMNS", "GENERATION_EXPRESSION"))\n"
+                + "  /*!80013 OR \(reads("STATISTICS", "EXPRESSION"))*/)",
+            "A column or index depends on the time zone. Use flashback --repair, or add --schema or --writer-time-zone: \(name.quoted)")
+    }
+}

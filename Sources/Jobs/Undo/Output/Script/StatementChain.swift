@@ -1,0 +1,96 @@
+import Common
+
+/// Makes each statement of rollback SQL depend on the success of all earlier ones, without a statement for each check.
+///
+///     SET @kingbus_ok=@kingbus_ok AND @@autocommit,…,autocommit=0;
+///     UPDATE … WHERE … AND @kingbus_ok LIMIT 1;
+///     DELETE … WHERE … AND ROW_COUNT()>0 LIMIT 1;
+///     SET autocommit=IF(ROW_COUNT()>0,'ON',…);
+///
+/// `ROW_COUNT()` is 0 after a statement that has found no row, and -1 after an error. No later statement then changes a row, even if the
+/// client continues after errors. The last statement either commits or fails with a message. BEGIN and COMMIT cannot be used, because
+/// both would commit half of a transaction in such a client. After a reconnect, the variables are NULL, which also breaks the chain.
+///
+/// A comment must not stand inside a transaction: `mysql` sends it as a statement, which resets `ROW_COUNT()`.
+struct StatementChain {
+    /// The kind of the last statement.
+    private enum Link {
+        /// `@kingbus_ok` is up to date.
+        case recorded
+        /// It must have changed a row.
+        case write
+        /// It must not have failed.
+        case check
+    }
+
+    private var last = Link.recorded
+
+    /// Counts the transaction before it if that was committed, and begins a transaction.
+    static let begin: StaticString =
+        "SET @kingbus_ok=@kingbus_ok AND @@autocommit,@kingbus_done=@kingbus_done+@@autocommit,autocommit=0;\n"
+
+    /// The text between the number of undone transactions and the reason for a stop.
+    static let stopHead = " transaction(s) undone. The next one is rolled back, because"
+
+    /// The statement before the first transaction.
+    ///
+    /// - Parameter condition: Whether the script may write.
+    static func start(if condition: String) -> String {
+        let conflict = "\(stopHead) a row was changed or is missing. Use flashback --repair"
+        return "SET @kingbus_ok=\(condition),@kingbus_done=-(\(condition)),autocommit=(\(condition)),\n"
+            + "  @kingbus_stop=IF(\(condition),'\(conflict)',' transaction(s) undone. See the first error');\n"
+    }
+
+    /// The statements after the last transaction. They roll back what a client has left open after an error.
+    static let end = """
+        \(begin)ROLLBACK;
+        SELECT CONCAT(IF(@kingbus_ok,'Done. ','Stopped by an error. '),'Transactions undone: ',@kingbus_done) AS flashback;
+
+        """
+
+    /// Appends the condition that all statements up to now have succeeded.
+    @inline(__always)
+    private func appendCondition(to sink: inout ByteSink) {
+        switch last {
+        case .recorded: sink.append("@kingbus_ok")
+        case .write: sink.append("ROW_COUNT()>0")
+        case .check: sink.append("@kingbus_ok AND ROW_COUNT()=0")
+        }
+    }
+
+    /// Ends a statement of ``GuardedTable/write(_:newKey:_:into:)``.
+    @inline(__always)
+    mutating func endWrite(isInsert: Bool, in sink: inout ByteSink) {
+        sink.append(isInsert ? " FROM DUAL WHERE " : " AND ")
+        appendCondition(to: &sink)
+        sink.append(isInsert ? ";\n" : " LIMIT 1;\n")
+        last = .write
+    }
+
+    /// Begins a SET whose assignments cannot fail. The caller appends them.
+    mutating func beginSetting(in sink: inout ByteSink) {
+        sink.append("SET ")
+        guard last != .recorded else { return }
+        sink.append("@kingbus_ok=")
+        appendCondition(to: &sink)
+        sink.append(",")
+        last = .recorded
+    }
+
+    /// Must be called before a statement that changes no row, and whose error is to stop the script.
+    mutating func beginCheck(in sink: inout ByteSink) {
+        if last != .recorded {
+            sink.append("SET @kingbus_ok=")
+            appendCondition(to: &sink)
+            sink.append(";\n")
+        }
+        last = .check
+    }
+
+    mutating func commit(in sink: inout ByteSink) {
+        sink.append("SET autocommit=IF(")
+        appendCondition(to: &sink)
+        sink.append(",'ON',CONCAT(@kingbus_done,@kingbus_stop));\n")
+        last = .recorded
+    }
+}
