@@ -58,7 +58,7 @@ import Testing
     ) throws -> [String] {
         let folder = try folder ?? TemporaryFolder()
         var undo = UndoEngine.rowsOnly
-        undo.output = output
+        (undo.output, undo.isPlain) = (output, true)
         undo.schema = try schema.map { try Self.schema($0) }
         try change(&undo)
         let (plan, verdict) = try undo.examine([folder.write(script.bytes)])

@@ -34,7 +34,7 @@ import Testing
             script.commit()
         }
         var undo = UndoEngine.rowsOnly
-        undo.output = .sql
+        (undo.output, undo.isPlain) = (.sql, true)
         if let schema {
             let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(schema.utf8)), knowsForeignKeys: true)
             undo.schema = SchemaStore(database, of: "today", isLive: true, logLine: { _ in })

@@ -315,7 +315,7 @@ import Testing
             script.commit()
         }
         func warnings(_ set: String) throws -> [Substring] {
-            var undo = UndoEngine(output: .binlog)
+            var undo = UndoEngine.plainSQL
             undo.transactions.included = try GTIDSet(parsing: Self.gtid + set)
             return try Self.warnings(script, undo).filter { !$0.contains("ON DELETE CASCADE") }.map { $0.prefix { $0 != "(" } }
         }
@@ -325,7 +325,7 @@ import Testing
         #expect(try warnings("2") == [])
         #expect(try warnings("3-4") == [])
         #expect(try warnings("1:3") == [])
-        var undo = UndoEngine(output: .binlog)
+        var undo = UndoEngine.plainSQL
         undo.rows.changes = [.delete]
         script = BinlogScript()
         script.begin()
@@ -384,6 +384,7 @@ import Testing
     @Test("there is also a warning for a kept change in a compressed transaction")
     func keptPayload() throws {
         var undo = UndoEngine.rowsOnly
+        (undo.output, undo.isPlain) = (.sql, true)
         // It changes shop.t, and so does the next transaction, which is compressed and kept.
         undo.transactions.included = try GTIDSet(parsing: "d3cbdedb-e555-11f1-a893-02fc00000001:11")
         let warnings = try undo.examine([Corpus.path("mysql-9.7.4-shapes.000001")]).verdict.warnings

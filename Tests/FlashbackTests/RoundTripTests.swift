@@ -94,6 +94,9 @@ import Testing
         undo.blockBytes = blockBytes
         undo.maxMemory = maxMemory
         undo.transactions.excluded = try file.excluded
-        try undo.undo([file.path(folder)], to: folder.path(name))
+        let (plan, verdict) = try undo.examine([file.path(folder)])
+        // Some excluded transactions change the same rows. That does not matter here, because no server applies the output.
+        try #require(verdict.blockers.allSatisfy { $0.obstacle.isOfLaterChange }, "\(verdict.blockers)")
+        try undo.write(plan, to: folder.path(name))
     }
 }

@@ -16,7 +16,7 @@ import Testing
             script.serverID = server
             script.begin()
             script.table(UInt8(server), "t")
-            script.rows(.writeRows, UInt8(server), [[1]])
+            script.rows(.writeRows, UInt8(server), [[UInt8(server)]])
             script.commit()
         }
         let folder = try TemporaryFolder()
@@ -24,6 +24,7 @@ import Testing
             var undo = UndoEngine(output: .binlog)
             undo.transactions.serverID = server
             #expect(try ReadEvent.shape(folder.undo(script, undo)) == ["begin", "map \(server)", "delete \(server) end", "commit"])
+            (undo.output, undo.isPlain) = (.sql, true)
             let warnings = try undo.examine([folder.write(script.bytes)]).verdict.warnings
             #expect(warnings.count { $0.hasPrefix("later changes to `shop`.`t` are not undone") } == warningCount)
         }

@@ -134,7 +134,9 @@ import Testing
         script.xa("61", row: 1)
         script.insert(2)
         script.end("XA COMMIT", "61")
-        let warnings = try Self.verdict([script], Self.only("2")).warnings
+        var undo = try Self.only("2")
+        (undo.output, undo.isPlain) = (.sql, true)
+        let warnings = try Self.verdict([script], undo).warnings
         #expect(warnings.contains { $0.hasPrefix("later changes to `shop`.`a` are not undone") && $0.contains("\(Self.source)1") })
     }
 

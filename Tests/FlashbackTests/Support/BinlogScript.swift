@@ -132,7 +132,11 @@ struct ReadEvent {
 
 extension TemporaryFolder {
     /// The output that undoes a script.
-    func undo(_ script: BinlogScript, _ undo: UndoEngine = UndoEngine(output: .binlog)) throws -> [UInt8] {
+    ///
+    /// - Parameter isPlain: Whether SQL has only the statements for the rows.
+    func undo(_ script: BinlogScript, _ undo: UndoEngine = UndoEngine(output: .binlog), isPlain: Bool = true) throws -> [UInt8] {
+        var undo = undo
+        undo.isPlain = isPlain
         try undo.undo([try write(script.bytes)], to: path("undo"))
         return try bytes("undo")
     }

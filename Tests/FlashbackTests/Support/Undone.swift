@@ -11,6 +11,13 @@ extension UndoEngine {
         return undo
     }
 
+    /// Plain SQL, which neither compares rows nor is refused after later changes, and so has warnings about them.
+    static var plainSQL: UndoEngine {
+        var undo = UndoEngine(output: .sql)
+        undo.isPlain = true
+        return undo
+    }
+
     /// Undoes files into another one.
     ///
     /// - Throws: ``Refused`` if the changes cannot be undone.

@@ -66,7 +66,7 @@ extension IntegrationTests {
                 """)
             let file = try await server.binlog(of: "INSERT INTO fb.t VALUES (1)")
             let free = try await server.binlog(of: "INSERT INTO fb.free VALUES (1)")
-            let blind = try await Self.flashback([file])
+            let blind = try await Self.flashback(["--plain", file])
             #expect(blind.status == .code(0) && blind.text.contains("# Unknown whether tables have triggers"))
             for user in ["root", "seer"] {
                 let refused = try await Self.flashback(["--schema", Self.url(server.port, user: user), file])

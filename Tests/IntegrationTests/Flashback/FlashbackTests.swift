@@ -101,8 +101,18 @@ extension IntegrationTests {
         /// Values of the variables that the output changes.
         private static let sessionState = """
             SELECT @@sql_mode, @@time_zone, @@sql_safe_updates, @@completion_type, @@sql_auto_is_null, @@foreign_key_checks,
-              @@character_set_client, @@character_set_results, @@collation_connection;
+              @@character_set_client, @@character_set_results, @@collation_connection, @@autocommit, @@group_concat_max_len;
             """
+
+        /// The SQL that undoes a workload. The MyISAM table needs plain statements.
+        private static func workloadSQL(_ file: String, in folder: TemporaryFolder) async throws -> String {
+            var script = ""
+            for options in [["--exclude-table", "fb.my-isam"], ["--plain", "--table", "fb.my-isam"]] {
+                try await flashback(["-o", folder.path("undo.sql"), file] + options)
+                script += try String(contentsOfFile: folder.path("undo.sql"), encoding: .utf8)
+            }
+            return script
+        }
 
         @Test("SQL undoes changes of every type and shape on MySQL, whatever the session's settings are, and restores these")
         func mysqlStatements() async throws {
@@ -112,15 +122,14 @@ extension IntegrationTests {
             let file = try await server.binlog(of: FlashbackWorkload.mysqlChanges)
             #expect(try await server.flashbackSums(of: FlashbackWorkload.mysqlTables) != before)
             let folder = try TemporaryFolder("undo")
-            try await Self.flashback(["-o", folder.path("undo.sql"), file])
-            let script = try String(contentsOfFile: folder.path("undo.sql"), encoding: .utf8)
+            let script = try await Self.workloadSQL(file, in: folder)
             let whole = try folder.write(Self.sessionState + script + Self.sessionState, to: "whole.sql")
             let states = try await Command.succeed(
                 try await RealServers.program("mysql"),
                 server.clientOptions + ["--ssl-mode=DISABLED", "--batch", "--skip-column-names"] + Self.hostileSession,
                 environment: ["MYSQL_PWD": nil], input: whole, within: .seconds(300)
             ).text.split(separator: "\n")
-            #expect(states.count == 2)
+            #expect(states.count == 4 && states[2].hasPrefix("Done."))
             #expect(states.first == states.last)
             #expect(try await server.flashbackSums(of: FlashbackWorkload.mysqlTables) == before)
         }
@@ -135,11 +144,10 @@ extension IntegrationTests {
             try await server.query("FLUSH BINARY LOGS")
             #expect(try await server.query(Self.mariaDBSums) != before)
             let folder = try TemporaryFolder("undo")
-            try await Self.flashback(["-o", folder.path("undo.sql"), server.binlog(2)])
-            let script = try String(contentsOfFile: folder.path("undo.sql"), encoding: .utf8)
+            let script = try await Self.workloadSQL(server.binlog(2), in: folder)
             let whole = try folder.write(Self.sessionState + script + Self.sessionState, to: "whole.sql")
             let states = try await server.query(contentsOf: whole, options: Self.hostileSession).split(separator: "\n")
-            #expect(states.count == 2)
+            #expect(states.count == 4 && states[2].hasPrefix("Done."))
             #expect(states.first == states.last)
             #expect(try await server.query(Self.mariaDBSums) == before)
         }

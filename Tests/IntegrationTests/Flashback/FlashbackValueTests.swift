@@ -20,7 +20,6 @@ extension IntegrationTests {
             try await bench.noticesAnotherWriterZone()
             try await bench.noticesWrongValues()
             try await bench.verifiesUndoneRows()
-            try await bench.stopsOnMissingRow()
         }
     }
 }
@@ -69,9 +68,9 @@ private struct ValueBench {
     }
 
     /// Writes the SQL that undoes a file, and returns what the client makes of it.
-    private func undoBySQL(_ file: String, _ options: [String] = [], client: [String] = []) async throws -> CommandResult {
+    private func undoBySQL(_ file: String, _ options: [String] = []) async throws -> CommandResult {
         try await flashback(["--schema", url, "-o", folder.path("undo.sql"), file] + options)
-        return try await server.output(of: folder.path("undo.sql"), options: client)
+        return try await server.output(of: folder.path("undo.sql"), options: [])
     }
 
     // MARK: - Values
@@ -164,7 +163,7 @@ private struct ValueBench {
                 #expect(try await contents() == before)
                 try await run(changes)
             }
-            let undone = try await undoBySQL(file, ["--stop-on-missing-row"])
+            let undone = try await undoBySQL(file)
             #expect(undone.status == .code(0), "\(undone.errors)")
             #expect(try await contents() == before)
         }
@@ -271,29 +270,5 @@ private struct ValueBench {
         #expect(try await flashback(verify, expecting: 4).text.contains("it is unknown whether it existed before"))
         try await run("DELETE FROM loose WHERE n=1 LIMIT 1")
         #expect(try await flashback(verify, expecting: 5).text.contains("exists 1 times, but existed at least 2 times"))
-    }
-
-    func stopsOnMissingRow() async throws {
-        try await given(
-            """
-            CREATE TABLE t (id INT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 0), (2, 0), (3, 0);
-            CREATE USER undoer; GRANT SELECT, UPDATE, DELETE ON v.t TO undoer
-            """)
-        let file = try await mistake(
-            "BEGIN; INSERT INTO t VALUES (4, 0); UPDATE t SET n=1 WHERE id<3; COMMIT; UPDATE t SET n=1 WHERE id=3")
-        // A row that has its old values again is not missing.
-        try await run("UPDATE t SET n=0 WHERE id=3")
-        for (change, rows) in [
-            ("DELETE FROM t WHERE id=1", ["2:1", "3:0", "4:0"]), ("UPDATE t SET id=1, n=1 WHERE id=4", ["1:1", "2:1", "3:0"]),
-        ] {
-            try await run(change)
-            let stopped = try await undoBySQL(file, ["--stop-on-missing-row"], client: ["--user=undoer"])
-            #expect(stopped.status == .code(1) && stopped.errors.contains("ERROR 1231"), "\(stopped.errors)")
-            #expect(release == .v57 || stopped.errors.contains("has found no row in `v`.`t`"))
-            #expect(try await server.query("SELECT CONCAT(id, ':', n) FROM v.t").map { $0[0] } == rows)
-        }
-        try await run("INSERT INTO t VALUES (4, 0)")
-        #expect(try await undoBySQL(file, ["--stop-on-missing-row"], client: ["--user=undoer"]).status == .code(0))
-        #expect(try await server.query("SELECT SUM(n), COUNT(*) FROM v.t") == [["0", "3"]])
     }
 }

@@ -53,7 +53,9 @@ final class OverwrittenChanges {
         throws(CodecError)
     {
         let (name, order) = (TableName(table.map), place.order)
-        let isVague = !table.isFoundByKey && table.conditionColumns.count < table.isNamed.count { $0 }
+        let hasBefore = plan.event.hasBefore && table.conditionColumns.allSatisfy { table.beforeIndices[$0] >= 0 }
+        let lacksColumns = !table.isFoundByKey && table.conditionColumns.count < table.isNamed.count { $0 }
+        let isVague = lacksColumns || hasBefore != plan.event.hasBefore
         if pass == .undone { tables[name] = (min(order, tables[name]?.order ?? order), isVague || tables[name]?.isVague == true) }
         let undone = tables[name]
         if pass == .later, undone?.order ?? .max > order || conflicts[name]?.order ?? .max < order { return }
@@ -61,7 +63,7 @@ final class OverwrittenChanges {
         while try reader.next() {
             rowCount += 1
             guard pass != .counting else { continue }
-            let before = plan.event.hasBefore ? fingerprints.whole(of: reader, table, before: true) : nil
+            let before = hasBefore ? fingerprints.whole(of: reader, table, before: true) : nil
             let after = plan.event.hasAfter ? fingerprints.whole(of: reader, table, before: false) : nil
             let mark = Chain(low: (before?.low ?? 0) &+ (after?.high ?? 0) &+ order, high: (before?.high ?? 0) &+ (after?.low ?? 0))
             do throws(ToolError) {
@@ -74,7 +76,9 @@ final class OverwrittenChanges {
                 }
                 var isSameRow = try isUndone(before, by: order)
                 if !isSameRow, table.isFoundByKey, before != after { isSameRow = try isUndone(after, by: order) }
-                guard isSameRow || before != nil && (isVague || undone?.isVague == true), try rows?.find(mark) == nil else { continue }
+                guard isSameRow || plan.event.hasBefore && (isVague || undone?.isVague == true), try rows?.find(mark) == nil else {
+                    continue
+                }
                 return conflicts[name] = place
             } catch { return self.error = error }
         }

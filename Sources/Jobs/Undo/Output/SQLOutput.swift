@@ -151,7 +151,8 @@ struct SQLOutput: SharedOutput, ~Copyable {
             var rows = try RowReader(event, event: plan.event, plan: plan.plan)
             while try rows.next() { if guarded.changesKey(rows) { appendParent(rows, table) } }
             if eventStatements.count > 0 {
-                session.checkLater(keyUpdates.orphanCheck, of: eventStatements.bytes.array, in: &sink)
+                let parents = eventStatements.bytes.array
+                session.checkLater(keyUpdates.orphanCheck, of: parents, in: &sink)
                 checks = keyUpdates.checks
             }
         }

@@ -11,7 +11,7 @@ import Common
 struct ForeignKeyGuards: Sendable {
     /// How the changes of one table are undone.
     struct Rule: Sendable {
-        /// The values of foreign_key_checks for changes that were made with checks; nil to leave it to ``ForeignKeyChecks``.
+        /// The values of foreign_key_checks for each kind of undone change; nil to leave it to ``ForeignKeyChecks``.
         var ofInserts: Checks?
         var ofUpdates: Checks?
         var ofDeletes: Checks?

@@ -54,8 +54,7 @@ final class GuardedTable {
 
     /// The value of foreign_key_checks for undoing an event; nil to leave it to ``ForeignKeyChecks``.
     func foreignKeyChecks(for event: RowsEvent) -> ForeignKeyGuards.Checks? {
-        guard !event.flags.contains(.noForeignKeyChecks) else { return .off }
-        return event.action == .insert ? rule.ofInserts : event.action == .delete ? rule.ofDeletes : rule.ofUpdates
+        event.action == .insert ? rule.ofInserts : event.action == .delete ? rule.ofDeletes : rule.ofUpdates
     }
 
     /// Appends the statement that undoes a row's change, up to the part that ``StatementChain/endWrite(isInsert:in:)`` adds.

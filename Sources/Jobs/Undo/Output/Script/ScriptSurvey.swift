@@ -112,7 +112,9 @@ struct Surveyor {
         }
         table.keyColumns = Set(map.primaryKey.compactMap { map.columns[$0.column].name })
         table.kinds = [event.action.kind]
-        if event.flags.contains(.noForeignKeyChecks) { table.uncheckedKinds = table.kinds }
+        // The events of logged cascades have this flag, too. But the change that has caused them ends their statement.
+        let mayBeCascade = event.action != .insert && event.flags.contains(.showsCascades) && !event.flags.contains(.statementEnd)
+        if event.flags.contains(.noForeignKeyChecks), !mayBeCascade { table.uncheckedKinds = table.kinds }
         table.hasLoggedCascades =
             event.action.kind == .update && mayBeParent && flaggingServerID != nil && event.flags.contains(.showsCascades)
         survey.tables[TableName(map), default: ScriptSurvey.Table()].formUnion(table)

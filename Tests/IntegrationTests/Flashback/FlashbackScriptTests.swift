@@ -1,0 +1,173 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    @Suite("Rollback SQL guards itself") struct FlashbackScript {
+        @Test(
+            "the SQL gives the right rows, or stops between transactions", arguments: isLongRun ? TestedServer.allCases : [.mysql(.newest)])
+        func guards(on tested: TestedServer) async throws {
+            try await tested.require()
+            let server = try await tested.start(options: tested.isMySQL57 ? [] : ["--binlog-row-metadata=FULL"])
+            let bench = ScriptBench(server: server, folder: try TemporaryFolder("script"))
+            try await server.run(ScriptBench.accounts)
+            try await bench.comparesRows()
+            try await bench.checksColumns()
+            try await bench.checksTriggers()
+            try await bench.checksForeignKeys()
+            try await bench.survivesClients()
+        }
+    }
+}
+
+/// A server on which a mistake is made in the database `g`. The SQL is written at once, and runs after further changes.
+private struct ScriptBench {
+    let server: ScriptedServer
+    let folder: TemporaryFolder
+
+    static let accounts = """
+        CREATE DATABASE g; CREATE TABLE g.t (id INT); CREATE USER writer, owner, reviewer;
+        GRANT SELECT, INSERT, UPDATE, DELETE ON g.t TO writer; GRANT SELECT, INSERT, UPDATE, DELETE, TRIGGER ON g.t TO owner;
+        GRANT SELECT, REFERENCES ON *.* TO reviewer; GRANT ALL ON g.* TO reviewer;
+        """
+    private static let items = "CREATE TABLE t (id INT PRIMARY KEY, price INT, stock INT); INSERT INTO t VALUES (1, 10, 5), (2, 20, 5)"
+
+    private static func family(_ actions: String) -> String {
+        "CREATE TABLE t (id INT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 1), (2, 2); "
+            + "CREATE TABLE c (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES t (id) \(actions)); INSERT INTO c VALUES (7, 1)"
+    }
+
+    private var script: String { folder.path("undo.sql") }
+
+    /// The rows of `t`, and then those of `c`.
+    private func rows() async throws -> String {
+        var rows: [[String]] = []
+        for table in try await server.query("SHOW TABLES FROM g").reversed() {
+            rows += try await server.query("SELECT * FROM g.\(table[0])")
+        }
+        return rows.map { $0.joined(separator: " ") }.joined(separator: ";")
+    }
+
+    /// Writes the script, and returns the rows before the mistake.
+    private func prepare(_ tables: String, _ mistake: String, _ options: [String]) async throws -> String {
+        try await server.run("SET NAMES utf8mb4; DROP DATABASE g; CREATE DATABASE g CHARSET utf8mb4; USE g; \(tables); FLUSH BINARY LOGS;")
+        let before = try await rows()
+        try await server.run("SET NAMES utf8mb4; USE g; \(mistake);")
+        // MySQL 5.7 logs no column names.
+        let schema = server.tested.isMySQL57 ? ["--schema", server.url] : []
+        let result = try await Command.flashback(["-o", script, try server.newestBinlog()] + schema + options)
+        try #require(result.status == .code(0), "\(result.errors)")
+        return before
+    }
+
+    /// Runs the script in a client that continues after errors.
+    ///
+    /// - Parameters:
+    ///   - stop: A part of the first error; nil if there must be none.
+    ///   - expected: The rows; by default those before the mistake, or unchanged ones after a stop.
+    private func undo(
+        _ tables: String, _ mistake: String, later: String = "DO 0", options: [String] = [], as user: String = "root", stop: String? = nil,
+        rows expected: String? = nil, place: SourceLocation = #_sourceLocation
+    ) async throws {
+        let before = try await prepare(tables, mistake, options)
+        try await server.run("USE g; \(later);")
+        let unchanged = try await rows()
+        let result = try await server.output(of: script, options: ["--force", "--comments", "--user=\(user)"])
+        let error = result.errors.split(separator: "\n").first { $0.hasPrefix("ERROR") }
+        #expect(stop.map { error?.contains($0) == true } ?? (error == nil), "\(result.errors)", sourceLocation: place)
+        #expect(result.text.contains(stop == nil ? "Done. " : "Stopped by an error. "), sourceLocation: place)
+        #expect(try await rows() == expected ?? (stop == nil ? before : unchanged), sourceLocation: place)
+    }
+
+    func comparesRows() async throws {
+        let (items, conflict) = (Self.items, "is rolled back, because a row was changed or is missing. Use flashback --repair")
+        try await undo(items, "UPDATE t SET price=0", later: "UPDATE t SET stock=4", rows: "1 10 4;2 20 4")
+        try await undo(items, "UPDATE t SET price=0", later: "UPDATE t SET id=id+10", stop: conflict)
+        try await undo(
+            items, "UPDATE t SET stock=0 WHERE id=2; UPDATE t SET price=0; INSERT INTO t VALUES (3, 3, 3)",
+            later: "UPDATE t SET price=25 WHERE id=1", stop: "'1 transaction(s) undone. The next one \(conflict)", rows: "1 25 5;2 0 0")
+        try await undo(items, "DELETE FROM t", later: "INSERT INTO t VALUES (1, 1, 1)", stop: "Duplicate entry")
+        for key in ["PRIMARY KEY", ""] {
+            let texts = "CREATE TABLE t (id INT \(key), s VARCHAR(9))"
+            try await undo(texts, "INSERT INTO t VALUES (1, 'a')", later: "UPDATE t SET s='A'", stop: conflict)
+        }
+        func times(_ onUpdate: String) -> String {
+            "CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT, at DATETIME DEFAULT '2020-01-01' \(onUpdate)); "
+                + "INSERT INTO t (id, a, b) VALUES (1, 1, 1), (2, 2, 2)"
+        }
+        let later = "UPDATE t SET b=9, at='2021-01-01' WHERE id=1"
+        try await undo(
+            times("ON UPDATE CURRENT_TIMESTAMP"), "UPDATE t SET a=0", later: later,
+            rows: "1 1 9 2021-01-01 00:00:00;2 2 2 2020-01-01 00:00:00")
+        try await undo(times(""), "UPDATE t SET a=0, at=NOW()", later: later, stop: conflict)
+        try await undo(
+            """
+            SET sql_mode=''; CREATE TABLE t (id INT PRIMARY KEY, f FLOAT, g FLOAT(8,2), e ENUM('a'), j JSON, b BLOB, d DATE, c CHAR(3));
+            INSERT INTO t VALUES (1, 0.1, 999999.99, 'z', '{"a":1.5}', x'0041', '0000-00-00', 'é'), (2, 0.2, 1, 'a', NULL, NULL, NULL, NULL)
+            """,
+            """
+            SET sql_mode=''; DELETE FROM t WHERE id=1; UPDATE t SET f=0.3, g=999999.99, e='z', j=JSON_OBJECT('b', _binary'x'), b='x', c='ü';
+            INSERT INTO t SELECT 3, f, g, e, j, b, d, c FROM t
+            """)
+    }
+
+    func checksColumns() async throws {
+        let table =
+            "CREATE TABLE t (id INT PRIMARY KEY, m DECIMAL(6,2), s VARCHAR(9), e ENUM('a','b')); INSERT INTO t VALUES (1, 1.25, 'long', 'b')"
+        for change in ["MODIFY m DECIMAL(6,1)", "MODIFY s VARCHAR(2)", "DROP s"] {
+            try await undo(table, "DELETE FROM t", later: "ALTER TABLE t \(change)", stop: "Nothing was changed. This table was altered")
+        }
+        try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY e ENUM('a')", stop: "Data truncated")
+        try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY id BIGINT, MODIFY s TEXT, MODIFY e ENUM('c','b')")
+        try await undo(table, "DELETE FROM t", later: "ALTER TABLE t ENGINE=MyISAM", stop: "cannot roll back")
+    }
+
+    func checksTriggers() async throws {
+        let (items, trigger) = (Self.items, "CREATE TRIGGER sold BEFORE INSERT ON t FOR EACH ROW SET NEW.stock=0")
+        try await undo(items, "DELETE FROM t", later: trigger, stop: "would fire again")
+        try await undo(items, "UPDATE t SET price=0", later: trigger)
+        try await undo(items, "DELETE FROM t", later: trigger, options: ["--triggers", "fire"], rows: "1 10 0;2 20 0")
+        let isMySQL = server.tested.isMySQL
+        try await undo(items, "DELETE FROM t", later: trigger, as: "writer", stop: isMySQL ? "the TRIGGER privilege" : "would fire again")
+        try await undo(
+            items, "UPDATE t SET price=0; DELETE FROM t WHERE id=1; INSERT INTO t VALUES (3, 3, 3)", as: "owner",
+            stop: isMySQL ? nil : "needs SELECT and REFERENCES")
+    }
+
+    func checksForeignKeys() async throws {
+        let family = Self.family("ON DELETE CASCADE ON UPDATE CASCADE")
+        let (parents, child) = ("INSERT INTO t VALUES (3, 3), (4, 4)", "INSERT INTO c VALUES (9, 3)")
+        try await undo(family, parents, later: child, as: "owner", stop: "needs SELECT and REFERENCES")
+        try await undo(family, parents, later: child, as: "reviewer", stop: "has child rows")
+        try await undo(family, "\(parents); \(child)", as: "reviewer")
+        try await undo(Self.family(""), "DELETE FROM c", later: "DELETE FROM t WHERE id=1", stop: "foreign key constraint fails")
+        try await undo(
+            "CREATE TABLE t (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES t (id))", "INSERT INTO t VALUES (1, 1), (2, 1)")
+        // On the others, flashback sees these cascades itself.
+        guard server.tested.isMySQL8 else { return }
+        let areLogged = server.tested.release?.logsCascades == true
+        let newKey = "UPDATE t SET id=5 WHERE id=1"
+        try await undo(family, "DELETE FROM t WHERE id=1", stop: areLogged ? nil : "may have cascaded")
+        try await undo(Self.family("ON UPDATE SET NULL"), newKey, stop: areLogged ? nil : "may have changed child rows")
+        try await undo(family, newKey)
+        try await undo(
+            family, newKey, later: "INSERT INTO c VALUES (9, 5)", stop: areLogged ? "has child rows" : nil,
+            rows: areLogged ? nil : "1 1;2 2;7 1;9 1")
+    }
+
+    func survivesClients() async throws {
+        _ = try await prepare(Self.items, "UPDATE t SET price=0", [])
+        let text = try String(contentsOfFile: script, encoding: .utf8)
+        // The client runs what it has of the last statement.
+        let cut = try #require(text.ranges(of: " WHERE `id`").last).lowerBound
+        _ = try await server.output(of: folder.write(String(text[..<cut]), to: "cut.sql"), options: [])
+        #expect(try await rows() == "1 0 5;2 0 5")
+        // The second script must not commit what the first one has left open.
+        _ = try await server.output(of: folder.write(text[..<cut] + ";\n" + text, to: "twice.sql"), options: ["--force"])
+        #expect(try await rows() == "1 0 5;2 0 5")
+        let sourced = try folder.write("SET autocommit=0;\nsource \(script)\nSELECT @@autocommit;\n", to: "source.sql")
+        let result = try await server.output(of: sourced, options: server.tested == .mysql(.newest) ? ["--commands"] : [])
+        #expect(result.text.contains("Done. Transactions undone: 1\n0"), "\(result.errors)")
+        #expect(try await rows() == "1 10 5;2 20 5")
+    }
+}
