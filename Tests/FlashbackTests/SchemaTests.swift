@@ -212,14 +212,16 @@ import Testing
             "undoing INSERTs into `shop`.`a` cascades to child rows, including rows that are not selected (`shop`.`c` "
             + "(`fk`), ON DELETE CASCADE)"
         for output in UndoEngine.Output.allCases {
-            let refused = try Self.verdict(script, Self.cascading, output: output) { $0.rows.tables = [TablePattern("shop.a")] }
+            let refused = try Self.verdict(script, Self.cascading, output: output) {
+                ($0.rows.tables, $0.isPlain) = ([TablePattern("shop.a")], true)
+            }
             #expect(refused.outcome == .irreversible && refused.blockers.map(\.obstacle.reason) == [risk])
             #expect(
                 refused.blockers.first?.gtid != nil && VerdictText.advice(refused, isOfErrant: false)?.contains("--ignore-cascades") == true
             )
             #expect(VerdictText.advice(refused, isOfErrant: true)?.contains("; or re-clone the server") == true)
             let accepted = try Self.verdict(script, Self.cascading, output: output) {
-                ($0.rows.tables, $0.ignoresCascades) = ([TablePattern("shop.a")], true)
+                ($0.rows.tables, $0.ignoresCascades, $0.isPlain) = ([TablePattern("shop.a")], true, true)
             }
             #expect(accepted.outcome == .reversible && accepted.warnings == [risk])
         }
@@ -324,7 +326,7 @@ import Testing
         let native = Self.parents("9.7.4", images: [[1, 2]], type: .deleteRows)
         #expect(try Self.verdict(native, Self.cascading).outcome == .irreversible)
         let insert = Self.parents("9.7.4", images: [[1, 2]], type: .writeRows)
-        #expect(try Self.verdict(insert, Self.cascading).warnings.map { $0.prefix(32) } == ["undoing INSERTs into `shop`.`a` "])
+        #expect(try Self.verdict(insert, Self.cascading).warnings.isEmpty)
     }
 
     @Test("a system-versioned table is refused for sql, because of the schema or of its rows")

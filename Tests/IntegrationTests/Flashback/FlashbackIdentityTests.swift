@@ -22,7 +22,7 @@ extension IntegrationTests {
             let open = try await Self.flashback(input)
             #expect(open.status == .code(4) && open.errors.contains("--lower-case-table-names"), "\(open.errors)")
             let told = try await Self.flashback(["--lower-case-table-names", "1"] + input)
-            #expect(told.text.contains("(`id`, `high`, `low`) VALUES (1, 2, 3)"), "\(told.text)\(told.errors)")
+            #expect(told.text.contains("(`id`, `high`, `low`) SELECT 1, 2, 3 FROM"), "\(told.text)\(told.errors)")
             let applied = try await Self.flashback(["--yes", "--whole-rows", "--repair", "mysql://root@127.0.0.1:\(server.port)"] + input)
             #expect(applied.status == .code(0), "\(applied.errors)")
             #expect(try await server.query("SELECT high, low FROM shop.items") == "2\t3\n")

@@ -179,7 +179,7 @@ private struct LaterBench {
             try await expectRestored()
         }
         // The names for --where are those of the CREATE TABLE.
-        #expect(try await flashback(["--type", "delete", "--where", "a=10", file]).contains("(`k`, `b`, `a`) VALUES (1, 20, 10)"))
+        #expect(try await flashback(["--type", "delete", "--where", "a=10", file]).contains("(`k`, `b`, `a`) SELECT 1, 20, 10 FROM"))
 
         let alone = folder.path("copy.000001")
         try FileManager.default.copyItem(atPath: file, toPath: alone)
