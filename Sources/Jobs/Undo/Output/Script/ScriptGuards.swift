@@ -29,10 +29,9 @@ struct ScriptGuards: Sendable {
     /// Whether neither a schema nor the user has decided in which time zone rows are written.
     private let lacksZone: Bool
 
-    /// - Parameter parents: See ``ForeignKeyGuards/init(_:_:parents:_:)``.
-    init(_ survey: ScriptSurvey, _ references: References, parents: Set<TableName>, _ options: UndoEngine) {
+    init(_ survey: ScriptSurvey, _ references: References, _ options: UndoEngine) {
         tables = survey.tables.map { ($0.key, $0.value) }.sorted { $0.name < $1.name }
-        foreignKeys = ForeignKeyGuards(tables, references, parents: parents, options)
+        foreignKeys = ForeignKeyGuards(tables, references, parents: survey.parents, options)
         firesTriggers = options.firesTriggers
         lacksZone = options.schema == nil && options.writerZone == nil
     }

@@ -2,7 +2,7 @@ import BinlogInput
 import Common
 
 extension UndoEngine {
-    /// Adds the guards of SQL output to a plan, or refuses binlog output that would overwrite later changes.
+    /// Adds the survey for guarded SQL to a plan, or refuses binlog output that would overwrite later changes.
     func completeOutput(of plan: inout Plan, _ findings: Findings, _ planner: borrowing Planner, _ verdict: inout Verdict) throws(ToolError)
     {
         guard verdict.outcome == .reversible else { return }
@@ -12,12 +12,11 @@ extension UndoEngine {
         guard isGuarded else { return }
         var survey = findings.survey
         if survey.lacksNames || planner.hasAlteredTables { try walk(plan, SurveyOutput { survey = $0 }) }
-        var parents: Set<TableName> = []
         for change in planner.undone.firstChanges
         where planner.undone.emptied["`\(change.database)`.`\(change.table)`"]?.isEmpty == false {
             let today = plan.history?.locateRows(database: change.database, table: change.table, since: change.order)
-            parents.insert(TableName(database: today?.database ?? change.database, table: today?.table ?? change.table))
+            survey.parents.insert(TableName(database: today?.database ?? change.database, table: today?.table ?? change.table))
         }
-        plan.guards = ScriptGuards(survey, plan.references, parents: parents, self)
+        plan.survey = survey
     }
 }

@@ -16,7 +16,8 @@ final class OverwrittenChanges {
     private var rowCount: UInt64 = 0
     /// The identities of undone rows, each with the place of its first change, and a mark for each undone change.
     private var rows: FingerprintTable?
-    private var fingerprints = Fingerprints()
+    private var writer = ValueWriter()
+    private var bytes = ByteSink(capacity: 1 << 12)
     /// For each table: the place of its first undone change, and whether some image does not identify its row.
     private var tables: [TableName: (order: UInt64, isVague: Bool)] = [:]
     private var conflicts: [TableName: EventPlace] = [:]
@@ -63,8 +64,8 @@ final class OverwrittenChanges {
         while try reader.next() {
             rowCount += 1
             guard pass != .counting else { continue }
-            let before = hasBefore ? fingerprints.whole(of: reader, table, before: true) : nil
-            let after = plan.event.hasAfter ? fingerprints.whole(of: reader, table, before: false) : nil
+            let before = hasBefore ? identity(of: reader, table, before: true) : nil
+            let after = plan.event.hasAfter ? identity(of: reader, table, before: false) : nil
             let mark = Chain(low: (before?.low ?? 0) &+ (after?.high ?? 0) &+ order, high: (before?.high ?? 0) &+ (after?.low ?? 0))
             do throws(ToolError) {
                 if pass == .undone {
@@ -82,6 +83,16 @@ final class OverwrittenChanges {
                 return conflicts[name] = place
             } catch { return self.error = error }
         }
+    }
+
+    private func identity(of row: borrowing RowReader, _ table: UndoTable, before isBefore: Bool) -> Chain {
+        bytes.removeAll()
+        bytes.append(contentsOf: table.quotedName)
+        for column in table.conditionColumns {
+            bytes.append(",")
+            SQLOutput.write(column, before: isBefore, row, table, &writer, into: &bytes)
+        }
+        return Chain(digesting: bytes.unsafeBytes.bytes)
     }
 
     private func record(_ identity: Chain?, at order: UInt64) throws(ToolError) {

@@ -1,42 +1,5 @@
 import BinlogInput
 import Common
-import LogFormat
-
-/// What rollback SQL does to each table. The script's guards are made from it, and are written before its first statement.
-struct ScriptSurvey {
-    /// What is undone in one table.
-    struct Table {
-        /// The columns that statements may name. A name can occur with several definitions.
-        var columns: Set<TableMapEvent.Column> = []
-        var keyColumns: Set<String> = []
-        /// The kinds of the original changes.
-        var kinds: Set<RowsEvent.Action> = []
-        /// The kinds that were made with foreign_key_checks=0.
-        var uncheckedKinds: Set<RowsEvent.Action> = []
-        /// The columns that UPDATEs have changed. They are collected only if a foreign key may refer to the table.
-        var changedColumns: Set<String> = []
-        /// Whether the binlog may have UPDATEs of it together with their cascades.
-        var hasLoggedCascades = false
-
-        mutating func formUnion(_ other: Table) {
-            columns.formUnion(other.columns)
-            keyColumns.formUnion(other.keyColumns)
-            kinds.formUnion(other.kinds)
-            uncheckedKinds.formUnion(other.uncheckedKinds)
-            changedColumns.formUnion(other.changedColumns)
-            hasLoggedCascades = hasLoggedCascades || other.hasLoggedCascades
-        }
-    }
-
-    var tables: [TableName: Table] = [:]
-    /// Whether a table had no column names when it was surveyed.
-    var lacksNames = false
-
-    mutating func formUnion(_ other: ScriptSurvey) {
-        for (name, table) in other.tables { tables[name, default: Table()].formUnion(table) }
-        lacksNames = lacksNames || other.lacksNames
-    }
-}
 
 /// Makes a ``ScriptSurvey`` from row events. It does little for an event that is like an earlier one.
 struct Surveyor {
@@ -140,22 +103,5 @@ struct SurveyOutput: ReversedOutput {
 
     mutating func undo(_ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
         try surveyor.record(event, header, plan)
-    }
-}
-
-/// The names of the user variables in which the guards keep the server's responses for later statements.
-enum ScriptVariable {
-    /// True if a column has ON UPDATE CURRENT_TIMESTAMP.
-    static func isStamp(_ column: String, of table: TableName) -> String { name("stamp", table.quoted + SQLText.identifier(column)) }
-    /// The value of foreign_key_checks for UPDATEs whose cascades are in the binlog.
-    static func checksUpdates(of table: TableName) -> String { name("checks", table.quoted) }
-    /// The text of the statement that stops the script if rows of a table have child rows.
-    static func childCheck(of table: TableName) -> String { name("children", table.quoted) }
-    /// The text of the statement that stops the script if child rows refer to keys that a table does not have any more.
-    static func orphanCheck(of table: TableName) -> String { name("orphans", table.quoted) }
-
-    /// A variable's name has at most 64 characters, and ignores letter case.
-    private static func name(_ kind: String, _ subject: String) -> String {
-        "@kingbus_\(kind)_\(String(Chain(digesting: Array(subject.utf8).span.bytes).low >> 16, radix: 16))"
     }
 }

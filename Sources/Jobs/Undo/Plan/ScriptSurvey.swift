@@ -1,0 +1,39 @@
+import Common
+
+/// What rollback SQL does to each table. The script's guards are made from it, and are written before its first statement.
+struct ScriptSurvey {
+    /// What is undone in one table.
+    struct Table {
+        /// The columns that statements may name. A name can occur with several definitions.
+        var columns: Set<TableMapEvent.Column> = []
+        var keyColumns: Set<String> = []
+        /// The kinds of the original changes.
+        var kinds: Set<RowsEvent.Action> = []
+        /// The kinds that were made with foreign_key_checks=0.
+        var uncheckedKinds: Set<RowsEvent.Action> = []
+        /// The columns that UPDATEs have changed. They are collected only if a foreign key may refer to the table.
+        var changedColumns: Set<String> = []
+        /// Whether the binlog may have UPDATEs of it together with their cascades.
+        var hasLoggedCascades = false
+
+        mutating func formUnion(_ other: Table) {
+            columns.formUnion(other.columns)
+            keyColumns.formUnion(other.keyColumns)
+            kinds.formUnion(other.kinds)
+            uncheckedKinds.formUnion(other.uncheckedKinds)
+            changedColumns.formUnion(other.changedColumns)
+            hasLoggedCascades = hasLoggedCascades || other.hasLoggedCascades
+        }
+    }
+
+    var tables: [TableName: Table] = [:]
+    /// The tables with undone INSERTs to which a foreign key of the schema refers.
+    var parents: Set<TableName> = []
+    /// Whether a table had no column names when it was surveyed.
+    var lacksNames = false
+
+    mutating func formUnion(_ other: ScriptSurvey) {
+        for (name, table) in other.tables { tables[name, default: Table()].formUnion(table) }
+        lacksNames = lacksNames || other.lacksNames
+    }
+}
