@@ -12,11 +12,15 @@ struct Examination: SharedOutput, ~Copyable {
     private var serverVersion = ""
     private var reversal = RowsReversal()
     private var table: RowExamination?
+    /// Nil unless the findings need a survey.
+    private var surveyor: Surveyor?
 
     /// - Parameters:
     ///   - findings: Takes what is found, in the order of the queue.
-    init(_ findings: Findings, _ queue: WorkQueue, _ rules: RowExamination.Rules) {
+    ///   - surveys: Whether to fill in ``Findings/survey``.
+    init(_ findings: Findings, _ queue: WorkQueue, _ rules: RowExamination.Rules, surveys: Bool) {
         all = findings
+        surveyor = surveys ? Surveyor() : nil
         self.queue = queue
         self.rules = rules
     }
@@ -29,6 +33,7 @@ struct Examination: SharedOutput, ~Copyable {
     mutating func enter(_ format: FileFormat) {
         serverVersion = format.description.serverVersion
         table = nil
+        surveyor?.enter(format)
     }
 
     static var takesTables: Bool { false }
@@ -47,6 +52,7 @@ struct Examination: SharedOutput, ~Copyable {
         }
         guard try table?.examine(event, plan.event, findings) ?? true else { return }
         try reversal.check(event, header, plan)
+        try surveyor?.record(event, header, plan)
     }
 
     mutating func endStatement() {}
@@ -64,6 +70,7 @@ struct Examination: SharedOutput, ~Copyable {
 
     mutating func finish() throws(ToolError) {
         findings.endTransaction()
+        if let survey = surveyor?.removeSurvey() { findings.survey = survey }
         try queue.awaitTurn(of: number)
         all.append(findings)
     }
