@@ -176,7 +176,7 @@ struct TargetTables {
         guard !changes || table.text(row: 0, column: 2) == "YES" else {
             return Obstacle(
                 reason: "\(name.quoted) uses the non-transactional storage engine \(engine)",
-                outputAdvice: ": omit --repair, and undo its changes with SQL or binlog output")
+                outputAdvice: ": omit --repair, and undo its changes with --plain SQL or binlog output")
         }
         let found = try self.columns(of: name, on: target)
         let names = found.map(\.name)

@@ -74,7 +74,9 @@ extension UndoEngine {
         let rules = RowExamination.Rules(
             isForSQL: output == .sql, hasRowEvents: mode.changesRows, schema: schema, ignoresCascades: ignoresCascades,
             addedKeys: addedKeys, usesDefaults: usesDefaults)
-        let threads = Threads(threadCount, on: queue, options(preflight.planner.plan)) { Examination(findings, queue, rules) }
+        let threads = Threads(threadCount, on: queue, options(preflight.planner.plan)) { [isGuarded] in
+            Examination(findings, queue, rules, surveys: isGuarded)
+        }
         let meter = showsProgress ? ProgressMeter("flashback: reading", of: InputKind.byteCount(of: inputs, archives)) : nil
         defer { meter?.end() }
         preflight.meter = meter
@@ -144,7 +146,8 @@ extension UndoEngine {
         }
         if !findings.keptTables.isEmpty { plan.keepsLaterRows = true }
         (plan.inexactStatements, plan.filledBySQL) = (findings.inexactStatements, findings.filledBySQL)
-        if verdict.transactionCount > 0, !mode.isOnline {
+        try completeOutput(of: &plan, findings, preflight.planner, &verdict)
+        if verdict.transactionCount > 0, !mode.isOnline, !isGuarded {
             // With a target, no output leaves the foreign keys to the server.
             if plan.keepsLaterRows { try findings.reportRisksToKeptRows(to: &verdict, areAccepted: mode.hasTarget || ignoresCascades) }
         }
@@ -234,10 +237,10 @@ extension UndoEngine {
         defer { meter?.end() }
         switch output {
         case .sql:
-            let file = try SQLFile(file, notes: plan.notes)
+            let guards = plan.survey.map { ScriptGuards($0, plan.references, self) }
+            let file = try SQLFile(file, guards: guards, notes: plan.notes)
             let settings = SQLOutput.Settings(
-                keepsLaterRows: keepsLaterRows, givesNewKeys: givesNewKeys, stopsOnMissingRow: stopsOnMissingRow,
-                writerZone: writerZone ?? .serverDefault)
+                keepsLaterRows: keepsLaterRows, givesNewKeys: givesNewKeys, writerZone: writerZone ?? .serverDefault, guards: guards)
             try share(plan, meter) { SQLOutput(file, $0, settings) }
             try file.finish()
         case .binlog:

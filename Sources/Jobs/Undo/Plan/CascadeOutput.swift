@@ -81,7 +81,7 @@ private struct CascadeOutput: ReversedOutput, ~Copyable {
 
 extension UndoEngine {
     /// Whether nothing asks a server for its foreign keys before rows are written.
-    var isBlind: Bool { output == .binlog && !mode.hasTarget }
+    var isBlind: Bool { !mode.hasTarget && !isGuarded }
 
     /// The keys that the log has added to the schema; nil in a rewind, which judges all keys of the schema alike.
     var addedKeys: ForeignKeyLog? { mode.isRewind ? nil : schema?.definitions?.foreignKeys }

@@ -20,7 +20,9 @@ struct Plan {
     var isForCopy = false
     /// Whether a transaction is undone that a run of flashback has made.
     var takesRunBack = false
-    /// Comments for the head of SQL output.
+    /// What the guards of SQL output need; nil unless it ``UndoEngine/isGuarded``.
+    var survey: ScriptSurvey?
+    /// Comments for the head of plain SQL output.
     var notes: [String] = []
     /// Whether later row changes are kept while earlier ones are undone. Foreign keys must then be checked, to protect rows to which kept
     /// rows refer.

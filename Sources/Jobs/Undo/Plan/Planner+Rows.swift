@@ -185,7 +185,9 @@ extension Planner {
             plan.laterTables.insert(TableName(table.map))
             return
         }
-        if undone.names.contains(table.name), undone.kept.insert(table.name).inserted {
+        // The script compares each row, and lets the server check its foreign keys.
+        guard !options.isGuarded else { return }
+        if undone.names.contains(table.name), undone.kept.insert(table.name).inserted, !options.writesBinlog {
             verdict.warn(
                 "later changes to \(table.name) are not undone (first: \(place(offset, input))): "
                     + "if they affected the same rows, the undo fails or does not restore the old values")

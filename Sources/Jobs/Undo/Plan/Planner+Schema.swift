@@ -46,7 +46,7 @@ extension Planner {
         case .former(nil): return nil
         case .same(let description), .former(let description?):
             // On a target, the statements that would fire a trigger are avoided.
-            guard let triggers = options.mode.isRewind ? [] : description.triggers else {
+            guard let triggers = options.mode.isRewind || options.firesTriggers ? [] : description.triggers else {
                 return Obstacle(
                     reason: "the account for \(schema.source) cannot see whether \(name) has triggers; grant TRIGGER", needsSchema: true,
                     table: TableName(table.map))
@@ -109,7 +109,7 @@ extension Planner {
 
     /// Comments for the head of the output: what could not be found out.
     var notes: [String] {
-        if let schema { return schema.isLive ? [] : ["Trigger and foreign key definitions were read from \(schema.source)."] }
+        if let schema { return schema.isLive ? [] : ["Triggers and foreign keys that \(schema.source) lacks are unknown."] }
         var notes = [
             "Unknown whether tables have triggers: they would fire again, although the binlog already contains their effects.",
             "Unknown whether columns are generated: MySQL rejects values for generated columns (error 3105).",

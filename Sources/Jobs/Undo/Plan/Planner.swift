@@ -46,12 +46,15 @@ struct Planner: ~Copyable {
     let renames: Bool
     /// Whether there is a `--thread`.
     let selectsThreads: Bool
+    /// See ``UndoEngine/writesBinlog``.
+    private let writesBinlog: Bool
     /// Whether the output names columns.
     var needsNames: Bool { options.output == .sql }
 
     /// - Parameter hand: takes each work unit as soon as it is complete.
     init(_ options: UndoEngine, hand: @escaping (WorkUnit) -> Void) {
         self.options = options
+        writesBinlog = options.writesBinlog
         renames = !options.rewrite.isEmpty
         selectsThreads = !options.rows.threads.isEmpty
         definitions = DefinitionLog(rewrite: options.rewrite, hints: options.hints)
@@ -112,12 +115,11 @@ struct Planner: ~Copyable {
         list.keptBlocks.truncate(to: transaction.keptList)
     }
 
-    /// Whether the transaction belongs into ``Plan/keptUnits``. A repair needs all that are kept, and `--whole-rows` those that
-    /// ``HistoryCheck`` reads.
+    /// Whether the transaction belongs into ``Plan/keptUnits``. A repair and ``OverwrittenChanges`` need all that are kept, and
+    /// `--whole-rows` those that ``HistoryCheck`` reads.
     var listsKept: Bool {
-        guard options.mode == .repair || options.mode == .apply && undone.hasKeylessTable && transaction.isOfOtherServer else {
-            return false
-        }
+        guard writesBinlog || options.mode == .repair || options.mode == .apply && undone.hasKeylessTable && transaction.isOfOtherServer
+        else { return false }
         // With --thread, it is not known at the first events whether a transaction is kept.
         return (transaction.isKept || selectsThreads && !transaction.hasThread) && !transaction.isOfRun && !undone.isEmpty
     }
@@ -138,7 +140,7 @@ struct Planner: ~Copyable {
                     "the cluster has this transaction, but it follows one that the cluster does not have: \(obstacle.text)")
             }
             if !undone.isEmpty, options.mode.isOnline { plan.keepsLaterRows = true }
-            guard !undone.isEmpty, !hasReportedKept, !options.mode.isOnline else { return }
+            guard !undone.isEmpty, !hasReportedKept, !options.mode.isOnline, !options.isGuarded else { return }
             hasReportedKept = true
             return verdict.warn(
                 "a later change is not undone (\(input.path) at byte \(offset)), and may have affected the same rows (\(obstacle.text)): "
@@ -182,7 +184,7 @@ struct Planner: ~Copyable {
         if options.mustBeTail { checkTail(order) }
         warnOfLabels()
         guard !undone.isEmpty else { return }
-        if !options.mustBeTail, let next = order.nextFile {
+        if !options.mustBeTail, !options.isGuarded, let next = order.nextFile {
             verdict.warn(
                 "the binlog continues in \(next.name), which is not among the inputs: it is unknown whether the same rows were changed "
                     + "again there")

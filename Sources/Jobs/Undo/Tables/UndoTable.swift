@@ -35,10 +35,6 @@ final class UndoTable {
     var keyLabels: ColumnLabels { parts.conditions.key }
     /// How ``RowProof`` has read the rows of the last event.
     var proof: ProofTable?
-    /// The end of a ``ScriptStop`` for a statement that has found no row.
-    private(set) lazy var missingRowStop = ScriptStop.end(
-        "the statement before this one has found no row in \(TableName(map).quoted)"
-            + (isFoundByShiftedTime ? ": a later ALTER may have moved its TIMESTAMP by an hour; leave it out with --where" : ""))
 
     // The properties below depend on the columns in the row images of the last event.
     private var event: RowsEvent?
@@ -58,8 +54,6 @@ final class UndoTable {
     let comparedLabels: ColumnLabels
     /// Whether ``conditionColumns`` are the primary key.
     private(set) var isFoundByKey = false
-    /// Whether ``conditionColumns`` have a TIMESTAMP that the server may have changed without a row event.
-    private(set) var isFoundByShiftedTime = false
 
     /// The only column of the primary key if it is an integer, as AUTO_INCREMENT needs it; nil for other keys and unknown ones.
     static func integerKey(of map: TableMapEvent) -> Int? {
@@ -128,7 +122,6 @@ final class UndoTable {
         isFoundByKey =
             !key.isEmpty && key.allSatisfy(isKnown) && (key.allSatisfy { isNamed[$0] } || known.count < columns.count)
         conditionColumns = isFoundByKey ? key : known
-        isFoundByShiftedTime = conditionColumns.contains { map.columns[$0].isTimestamp && map.columns[$0].use.contains(.shifted) }
         conditionLabels = isFoundByKey ? parts.conditions.key : parts.conditions.whole
         // MySQL 5.7 and 8.0 find no row if the condition on a binary key is repeated. Only the text of a key needs a stricter one.
         comparedColumns = isFoundByKey && comparesAll ? known.filter { isText[$0] || !key.contains($0) } : []

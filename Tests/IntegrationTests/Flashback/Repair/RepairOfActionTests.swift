@@ -196,9 +196,9 @@ extension RepairedServer {
         try await begin(with: Self.owned)
         let accident = try await commit("INSERT INTO t VALUES (3, 0, 0)")
         try await run("INSERT INTO child VALUES (3, 3)")
-        let refused = try await writeSQL(accident, ["--schema", url])
+        let refused = try await writeSQL(accident, ["--schema", url, "--plain"])
         #expect(refused.status == .code(3) && refused.text.isEmpty && refused.errors.contains("--repair"), "\(refused.errors)")
-        #expect(try await writeSQL(accident, ["--schema", url, "--ignore-cascades"]).text.contains("DELETE FROM"))
+        #expect(try await writeSQL(accident, ["--schema", url, "--plain", "--ignore-cascades"]).text.contains("DELETE FROM"))
         try await undo(accident, expecting: 5)
         try await expect("SELECT id FROM child", ["1", "3"])
     }
