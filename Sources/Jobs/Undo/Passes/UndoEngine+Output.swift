@@ -12,8 +12,9 @@ extension UndoEngine {
         guard isGuarded else { return }
         var survey = findings.survey
         if survey.lacksNames || planner.hasAlteredTables { try walk(plan, SurveyOutput { survey = $0 }) }
-        for change in planner.undone.firstChanges
-        where planner.undone.emptied["`\(change.database)`.`\(change.table)`"]?.isEmpty == false {
+        for change in planner.undone.firstChanges {
+            let table = TableName(database: change.database, table: change.table)
+            guard schema?.foreignKeys(to: table, at: change.order).keys.isEmpty == false else { continue }
             let today = plan.history?.locateRows(database: change.database, table: change.table, since: change.order)
             survey.parents.insert(TableName(database: today?.database ?? change.database, table: today?.table ?? change.table))
         }
