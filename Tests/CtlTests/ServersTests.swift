@@ -116,6 +116,16 @@ import Testing
         #expect(news == [nil, "waiting for db2", nil, "waiting for the hook"])
     }
 
+    @Test func `a handover waits for a replica only after a long statement, and not beyond its time`() async throws {
+        let begin = ContinuousClock.now - .seconds(2)
+        var wait = StatementWait(from: begin, until: begin + .seconds(600))
+        #expect(await !wait.waitForReplica(at: begin))
+        var polls = [[LongWrite(id: 7, user: "app", seconds: 9, rows: 0, statement: "ALTER")], []]
+        try await wait.run(report: { _ in }, writes: { polls.removeFirst() })
+        #expect(await wait.waitForReplica(at: begin + .seconds(589)))
+        #expect(await !wait.waitForReplica(at: begin + .seconds(590)))
+    }
+
     @Test func `a handover waits for a statement but not for an idle transaction, and makes no hopeless attempt`() {
         let begin = ContinuousClock.now
         var wait = StatementWait(from: begin, until: begin + .seconds(60))

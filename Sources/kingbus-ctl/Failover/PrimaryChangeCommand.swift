@@ -102,7 +102,11 @@ extension PrimaryChangeCommand {
         var wait: StatementWait? = options.away ? StatementWait(from: .now, until: deadline) : nil
         while true {
             try await wait?.run(report: reportProgress) { (try? await plan(client).writes) ?? [] }
-            let answer = try await send(request, client, until: &deadline)
+            let answer: AdminClient.Reply<FailoverAnswer>
+            do throws(ToolError) { answer = try await send(request, client, until: &deadline) } catch {
+                guard error.has(.noCandidate), await wait?.waitForReplica(at: .now) == true else { throw error }
+                continue
+            }
             let left = try answer.decoded().epoch
             var progress = FailoverProgress(epoch: left, beganAt: .now)
             do throws(ToolError) {

@@ -27,6 +27,8 @@ struct StatementWait {
     private var notBefore: ContinuousClock.Instant
     private let end: ContinuousClock.Instant
     private var hasFailed: Bool = false
+    /// The session of the last statement that was waited for.
+    private var awaited: UInt64?
 
     /// - Parameter deadline: when the switchover must be over.
     init(from now: ContinuousClock.Instant, until deadline: ContinuousClock.Instant) {
@@ -50,18 +52,27 @@ struct StatementWait {
         return !exchange(&hasFailed, with: true) && notBefore < end
     }
 
+    /// Call this if no server can take over. A replica lags until it has applied the statement that was waited for, by at least the time
+    /// that the statement has run. A refused request does not pause the application.
+    ///
+    /// - Returns: whether to repeat the request, after a short pause.
+    func waitForReplica(at now: ContinuousClock.Instant) async -> Bool {
+        guard awaited != nil, now < end else { return false }
+        try? await Task.sleep(for: Self.pollInterval)
+        return true
+    }
+
     /// Returns when the switchover can begin.
     ///
     /// - Throws: `timedOut` if a statement outlasts the wait.
-    func run(report: (String) -> Void, writes: () async -> [LongWrite]) async throws(ToolError) {
-        var reported: UInt64?
+    mutating func run(report: (String) -> Void, writes: () async -> [LongWrite]) async throws(ToolError) {
         while true {
             // The list shows the server as it was at the beginning of the request.
             let now = ContinuousClock.now
             switch step(with: await writes(), at: now) {
             case .proceed: return
             case .wait(let write):
-                if let write, exchange(&reported, with: write.id) != write.id { report("waiting for \(write.summary) to finish") }
+                if let write, exchange(&awaited, with: write.id) != write.id { report("waiting for \(write.summary) to finish") }
             case .giveUp(let write):
                 throw ToolError(
                     .timedOut, "the primary was not changed, because \(write.summary) is still writing",
