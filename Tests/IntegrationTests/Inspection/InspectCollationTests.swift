@@ -5,14 +5,14 @@ import Testing
 extension InspectWhereTests {
     private static let words: [String] = [
         "", " ", "a", "A", "a ", "a\t", "a b", "a-b", "a_b", "aa", "ab", "aB", "ae", "ä", "a\u{308}", "å", "æ", "[", "b", "c", "ch", "ci",
-        "d", "é",
+        "ccs", "cscs", "ddzs", "dzsdzs", "d", "é",
         "h", "i", "I", "ı", "j", "l", "ll", "lm", "ł", "o", "oe", "ö", "ø", "s", "ss", "ß", "t", "th", "þ", "u", "ue", "ü", "v", "w", "y",
         "z", "Z",
         "1", "10", "9", "²", "ａ", "a\u{AD}", "€", "е", "Ё", "и", "й", "σ", "ς", "あ", "ア", "ｱ", "漢", "字", "가", "😀", "😁",
     ]
     /// Their equality and LIKE are never refused.
     private static let followed: [String] = ["utf8mb4_0900_ai_ci", "utf8mb4_bin"]
-    private static let common: [String] = ["utf8mb4_general_ci", "utf8mb4_uca1400_ai_ci", "latin1_swedish_ci"]
+    private static let common: [String] = ["utf8mb4_general_ci", "utf8mb4_uca1400_ai_ci", "latin1_swedish_ci", "utf8mb4_hu_0900_ai_ci"]
 
     /// `KINGBUS_LONG=1` tries each collation of utf8mb4 and of the charsets that are not Unicode.
     @Test("a row is selected as the collation does it, or it is a near match", arguments: ScriptedServer.Kind.allCases)

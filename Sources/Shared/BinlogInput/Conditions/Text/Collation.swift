@@ -40,6 +40,7 @@ enum Collation: Sendable {
         case 82: self = .binary(pads: !isMariaDBNoPad, orderedBelow: 0x40)
         case 43, 47, 50, 53, 58, 64...75, 77...89, 91, 93, 96, 98, 249: self = .binary(pads: !isMariaDBNoPad, orderedBelow: 0x80)
         case 255: self = .baseLetters
+        case 274, 297: self = .other(.hungarian, ordersASCII: true)
         // Czech collations that skip punctuation at first, and Swedish in seven bits.
         case 2, 34, 10: self = .other(readings, ordersASCII: false)
         // Thai, Ukrainian, Central European and Georgian in one byte; Lithuanian, Latin and Latvian in Unicode.

@@ -3,12 +3,17 @@ struct Readings: Sendable {
     static let common: Readings = Readings([BaseLetters.otherTable])
     /// For latin2, latin7 and cp1257, whose collations treat unrelated letters as equal.
     static let eastern: Readings = Readings([BaseLetters.otherTable, BaseLetters.easternTable])
+    /// For utf8mb4_hu_0900_ai_ci and _as_cs, in which a doubled digraph equals its short spelling: `cscs` is `ccs`.
+    static let hungarian: Readings = Readings([BaseLetters.otherTable], digraphs: ["cs", "dz", "gy", "ly", "ny", "sz", "ty", "zs"])
     private static let replacementCharacter: UInt32 = 0xFFFD
 
     /// For each character, its letters in collations that differ from MySQL's default.
     private let others: [UInt32: [[UInt32]]]
+    /// The pairs of letters that are doubled by repeating the first one.
+    private let digraphs: Set<[UInt32]>
 
-    private init(_ tables: [String]) {
+    private init(_ tables: [String], digraphs: [String] = []) {
+        self.digraphs = Set(digraphs.map { $0.unicodeScalars.map(\.value) })
         others = Dictionary(tables.flatMap(BaseLetters.entries).map { ($0, [$1]) }, uniquingKeysWith: +)
     }
 
@@ -26,6 +31,19 @@ struct Readings: Sendable {
 
     /// Whether some collation may treat two texts as equal.
     func mayBeEqual(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer) -> Bool {
+        if mayHaveSameLetters(first, second) { return true }
+        guard !digraphs.isEmpty else { return false }
+        return withoutDigraphs(first).withUnsafeBytes { one in withoutDigraphs(second).withUnsafeBytes { mayHaveSameLetters(one, $0) } }
+    }
+
+    /// A text in which each digraph is reduced to its first letter, so that both spellings of a doubled one are equal.
+    private func withoutDigraphs(_ text: UnsafeRawBufferPointer) -> [UInt8] {
+        var kept: [UInt8] = []
+        for byte in text where !digraphs.contains([kept.last ?? 0, byte].map { UInt32($0).lowercasedASCII }) { kept.append(byte) }
+        return kept
+    }
+
+    private func mayHaveSameLetters(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer) -> Bool {
         var (left, right) = (CodePoints(first), CodePoints(second))
         while true {
             let rest = (left, right)
