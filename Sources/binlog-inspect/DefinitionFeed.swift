@@ -20,6 +20,8 @@ struct DefinitionFeed {
     private(set) var servers: [String: ServerSurvey] = [:]
     /// The last file, and the index of its last log entry; 0 if it has no entries.
     private var last: (name: NumberedName?, entry: UInt64) = (nil, 0)
+    /// The second since 1970 up to which the inputs have all statements; nil if their end need not be compared with the schema's server.
+    private var completeUntil: UInt32?
     /// The maximum number of bytes to search in the files after the inputs. The user waits for the first line during this search, and a
     /// folder may have hundreds of gigabytes of such files.
     private static let maxLaterBytes: UInt64 = 2 << 30
@@ -41,6 +43,7 @@ struct DefinitionFeed {
         guard schema != nil || options.print.tellsStory || options.print.redaction != nil else { return }
         guard !isWatching else {
             schema?.watch()
+            if schema?.isLive == true, !options.follows, list.hasOnlyFiles { completeUntil = 0 }
             return
         }
         let meter =
@@ -80,6 +83,20 @@ struct DefinitionFeed {
 
     /// Ends the file that was begun last.
     mutating func end(_ file: InputFile) { last.entry = file.progress.last }
+
+    /// Takes the time of the event that the reader is at.
+    mutating func recordTime(_ header: EventHeader, _ walk: borrowing FileWalk) throws(CodecError) {
+        guard let known = completeUntil else { return }
+        // Another statement may follow in the second in which a file ends.
+        var time = [.rotate, .stop].contains(header.type) ? max(header.timestamp, 1) - 1 : header.timestamp
+        if header.type == .query { time &+= try QueryEvent(decoding: walk.reader.head, checksum: walk.reader.checksum).executionTime }
+        completeUntil = max(known, time)
+    }
+
+    /// Call it after everything is printed.
+    ///
+    /// - Throws: if the inputs were read only once, and the schema's server has altered a printed table after them.
+    func checkEnd() throws(ToolError) { if let completeUntil { try schema?.checkWatched(endingAt: completeUntil) } }
 
     /// Takes the QUERY event that the reader is at, compressed or not.
     ///

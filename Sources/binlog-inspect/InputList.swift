@@ -1,5 +1,6 @@
 import BinlogInput
 import Common
+import Glibc
 import MySQLClient
 import MySQLWire
 
@@ -31,6 +32,23 @@ struct InputList {
         let groups = [files] + found.filter { InputKind(of: $0.input) != .file }.map { [$0] }
         all = groups.sorted { $0.first?.beginning?.missing.count ?? 0 < $1.first?.beginning?.missing.count ?? 0 }.flatMap {
             $0.map(\.input)
+        }
+    }
+
+    /// Refuses a file that was begun before the first one. A file that is out of order in another way leaves a gap: see ``InputGaps``.
+    func checkOrder() throws(ToolError) {
+        guard hasOnlyFiles, all.count > 1, let start = LogBeginning(ofLocal: all[0])?.missing else { return }
+        let firstName = NumberedName(all[0])
+        for input in all.dropFirst() where InputKind.isReadableTwice(input) {
+            let isEarlier: Bool
+            if let name = NumberedName(input), let firstName, name.stem == firstName.stem {
+                isEarlier = name.number < firstName.number
+            } else {
+                let missing = LogBeginning(ofLocal: input)?.missing ?? GTIDSet()
+                isEarlier = access(input, R_OK) == 0 && missing != start && missing.isSubset(of: start)
+            }
+            guard isEarlier else { continue }
+            throw ToolError(.usage, file: input, "this file was begun before \(all[0])", hint: "specify the inputs in chronological order")
         }
     }
 

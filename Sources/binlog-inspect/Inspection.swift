@@ -72,6 +72,7 @@ struct Inspection: ~Copyable {
     /// Prints all inputs. If this throws, everything before the error has been printed.
     mutating func run() throws(ToolError) {
         var failure: ToolError?
+        if options.needsCompleteInputs, !options.verify, options.filter.included?.count != 1 { try inputs.checkOrder() }
         definitions = DefinitionFeed(inputs, options)
         writer.add(.prologue)
         do throws(ToolError) {
@@ -107,6 +108,7 @@ struct Inspection: ~Copyable {
         if let failure = end.failure ?? failure { throw failure }
         // If --limit ended the printing, not everything was read.
         guard end.isComplete else { return }
+        try definitions?.checkEnd()
         let hasPeriod = options.filter.since != nil || options.filter.until != nil
         limits.finish(matches.coverage)
         if options.asks || inputs.mayOverlap, options.startPosition == 0, let summary = matches.coverage.flatMap(InputLimits.summary) {
@@ -145,6 +147,13 @@ struct Inspection: ~Copyable {
         try judgeGaps()
     }
 
+    /// The tables of the schema under the names that filters see. A name that `--rewrite-db` replaces can never match.
+    private var schemaNames: (source: String, hasTable: ((_ database: String, _ table: String) -> Bool) -> Bool)? {
+        guard let names = options.print.schema?.tableNames else { return nil }
+        let rewrite = options.print.rewrite
+        return (names.source, { matches in names.hasTable { matches(rewrite.newName(of: $0) ?? $0, $1) } })
+    }
+
     /// Reports the parts of the filters that match nothing.
     ///
     /// - Throws: if the output must be complete, and may not be.
@@ -155,7 +164,7 @@ struct Inspection: ~Copyable {
             try matches.checkGTIDs()
             // Without a selected transaction, no name can change the output.
             if matches.coverage?.count != 0 {
-                try rows.sightings.checkNames(in: rows, tableOption: tableOption, schema: options.print.schema?.tableNames)
+                try rows.sightings.checkNames(in: rows, tableOption: tableOption, schema: schemaNames)
             }
         }
         // GTIDs of the other kind of server were reported at once.
@@ -432,6 +441,7 @@ struct Inspection: ~Copyable {
     private mutating func takeEvent(_ header: EventHeader, _ walk: inout FileWalk) throws(CodecError) -> Bool {
         if check != nil { try walk.checkPosition(header) }
         lastEvent = header
+        try definitions?.recordTime(header, walk)
         let action = try walk.advance(header)
         if walk.hasNews {
             if let unfinished = walk.takeUnfinished() { noteUnfinished("\(unfinished) was never finished", walk) }

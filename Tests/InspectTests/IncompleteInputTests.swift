@@ -55,6 +55,16 @@ import Testing
         #expect(result.error == nil && !messages.contains("missing"), "\(messages)")
     }
 
+    @Test func `files in the wrong order are refused before a replay begins`() throws {
+        for inputs in [try [file(2), file(1)], try [file(3, named: "a"), file(2, named: "b")]] {
+            let (result, messages) = try inspect(.sql, [], inputs)
+            #expect(result.error?.code == .usage && messages.contains("chronological order") && result.lines.allSatisfy(\.isEmpty))
+            #expect(try inspect(.text, [], inputs).0.error == nil)
+            #expect(try inspect(.sql, ["--gtid", "\(SourceID.sample):2"], inputs).0.error == nil)
+            #expect(try inspect(.sql, [], inputs.reversed()).0.error == nil)
+        }
+    }
+
     @Test func `a replay has nothing from after the gap`() throws {
         func statements(_ inputs: [String]) throws -> [String] { try inspect(.sql, [], inputs).0.lines.filter { $0.hasPrefix("INSERT") } }
         #expect(try statements([file(1)]).count == 1)

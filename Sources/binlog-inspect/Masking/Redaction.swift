@@ -21,8 +21,27 @@ final class Redaction: Sendable {
         var shownNames: Set<String> = []
         /// Whether rows with unmasked values were selected.
         var hasRows: Bool = false
-        /// A column that was not masked, and later got a name of `--redact`.
+        /// A column that was not masked, and has a name of `--redact` at another time.
         var renamed: (former: String, typed: String)?
+
+        /// The columns that each selected table has had, in lower case, and whether they are masked.
+        var layouts: [TableName: [[String?]: [Bool]]] = [:]
+
+        /// Finds a rename whose statement is not in the inputs: a masked and an unmasked name have had the same place in a table.
+        mutating func compare(_ columns: [String?], masked: [Bool], of table: TableName) {
+            guard layouts[table]?[columns] == nil, layouts.count < Redaction.maxShownNames else { return }
+            for (others, othersMasked) in layouts[table] ?? [:] {
+                for index in 0..<min(columns.count, others.count) where masked[index] != othersMasked[index] {
+                    guard let name = columns[index], let other = others[index], !others.contains(name), !columns.contains(other) else {
+                        continue
+                    }
+                    let (shown, hidden) = masked[index] ? (other, name) : (name, other)
+                    guard let typed = names.first(where: { $0.value.contains(hidden) && !$0.value.contains(shown) })?.key else { continue }
+                    renamed = renamed ?? (shown, typed)
+                }
+            }
+            layouts[table, default: [:]][columns] = masked
+        }
 
         /// Whether a name of `--redact` means a column.
         ///
@@ -88,7 +107,7 @@ final class Redaction: Sendable {
             guard state.hasRows else { return nil }
             if let (former, typed) = state.renamed {
                 return ToolError(
-                    .usage, file: "--redact \(typed)", "the column was renamed, and earlier rows have it as `\(former.onOneLine)`",
+                    .usage, file: "--redact \(typed)", "the column was renamed, and other rows have it as `\(former.onOneLine)`",
                     hint: "add that name to --redact")
             }
             guard !state.unmatched.isEmpty else { return nil }
@@ -116,6 +135,7 @@ final class Redaction: Sendable {
                 let aliases = [name, today.first { $0.origin == index }?.name.lowercased()].compactMap(\.self)
                 return state.match(aliases, at: index) || name == nil && hasNames
             }
+            state.compare(names, masked: masked, of: TableName(database: map.database, table: map.table))
             // A schema does not show which expression reads which column. Masking all results also covers results of results.
             let masksResults = zip(names, masked).contains { name, isMasked in isMasked && name.flatMap { inputs?.contains($0) } != false }
             for (index, column) in map.columns.enumerated() where !masked[index] {

@@ -127,6 +127,7 @@ extension Printer {
         var isNamed = false
         if case .named(let names) = ChangedTables(of: query, options.rewrite) {
             isNamed = names.contains { isSelected($0.database, $0.table) }
+            if isNamed { filter.sightings.take(defined: names, of: filter) }
         } else {
             let own = query.database.string
             query.forEachName {

@@ -30,6 +30,7 @@ extension Printer {
         printing.lastName = Self.names(of: printing.name, at: offset, in: file).last ?? printing.name
         if name != nil, options.format != .sql { mask(printing, map, at: offset) }
         if !selectsAll || tellsStory { printing.cascades = cascades(from: table, at: offset) }
+        if !selectsAll, options.format == .sql, options.schema == nil { printing.cascades = possibleCascades(from: table, printing) }
         return printing
     }
 
@@ -122,6 +123,16 @@ extension Printer {
                     + "this server does not log cascades"
             )
         }
+    }
+
+    /// Without a schema, the binlog shows only that a table has children. Any selected table of its database may be one.
+    private func possibleCascades(from table: TableMapEvent, _ printing: TablePrinting) -> [TablePrinting.Cascade] {
+        guard table.hasReferencedFlag, !options.rows.selectsRows, options.rows.mayInclude(database: table.database, table: ""),
+            !options.rows.excludes(database: table.database.utf8)
+        else { return [] }
+        let note = "a DELETE in \(table.printedName) may have cascaded to a selected table; add --schema to check that"
+        // Nearly all UPDATEs of a parent leave its key as it is, so an omitted one does not end the script.
+        return [TablePrinting.Cascade(isOnDelete: true, columns: printing.isWanted ? Array(table.columns.indices) : [], note: note)]
     }
 
     /// The foreign key by which the rows of an event may have changed selected ones without row events; nil if there is none.

@@ -202,7 +202,12 @@ struct Printer: ~Copyable {
                 throw ToolError(
                     error.code == .unsupported ? .failure : .damaged, file: file.path, offset: place?.offset, error.reason)
             }
-            if matcher.hasNearMatch { try options.rows.sightings.checkNearMatch(of: options.rows) }
+            do throws(ToolError) {
+                if matcher.hasNearMatch { try options.rows.sightings.checkNearMatch(of: options.rows) }
+            } catch {
+                if options.format == .sql { abandonSQL() }
+                throw error
+            }
             place?.offset += UInt64(cursor.event.byteCount)
             if isEnough { return }
         }

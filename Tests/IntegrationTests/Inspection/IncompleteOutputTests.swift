@@ -22,7 +22,7 @@ import Testing
             "TRUNCATE d.t", "DROP TABLE x, d.t", "DROP DATABASE d", "RENAME TABLE x TO d.t", "RENAME TABLE d.t TO x",
             "ALTER TABLE d.t ADD b INT", "ALTER TABLE d.t DROP PARTITION p", "ALTER TABLE x EXCHANGE PARTITION p WITH TABLE d.t",
             "ALTER IGNORE TABLE d.t ADD UNIQUE (a)", "CREATE OR REPLACE TABLE d.t (a INT)", "CREATE TABLE d.t SELECT 1",
-            "DELETE FROM d.t", "UPDATE x, d.t SET a=1",
+            "DELETE FROM d.t", "UPDATE x, d.t SET a=1", "INSERT INTO d.view VALUES (1)",
         ])
     func stops(statement: String) async throws {
         let log = log(around: statement)
@@ -63,6 +63,36 @@ import Testing
         #expect(skipped.status == .code(0) && !skipped.text.contains("DROP"))
         let mixed = try await log(around: "DROP TABLE other.x, t", in: "d").inspect(options)
         #expect(mixed.status == .code(1) && !mixed.text.contains("DROP"))
+    }
+
+    @Test("a statement confirms only the names that it has")
+    func namesInStatements() async throws {
+        var log = ScriptedLog()
+        log.query("TRUNCATE t")
+        let history = try await log.inspect(["--history", "d.t"])
+        #expect(history.status == .code(0) && history.text.contains("TRUNCATE"), "\(history.errors)")
+        #expect(try await log.inspect(["--format", "csv", "--database", "d"]).status == .code(0))
+        #expect(try await log.inspect(["--format", "csv", "--database", "d", "--database", "dd"]).status == .code(64))
+    }
+
+    @Test("a schema does not confirm a name that --rewrite-db replaces")
+    func rewrittenName() async throws {
+        var log = ScriptedLog()
+        log.insert(["a": "x"])
+        for (name, code) in [("d.t", 64), ("e.t", 0)] as [(String, Int32)] {
+            let options = ["--format", "sql", "--rewrite-db", "d->e", "--table", name]
+            let result = try await log.inspect(options, schema: "CREATE TABLE d.t (a LONGTEXT); CREATE TABLE e.t (a LONGTEXT)")
+            #expect(result.status == .code(code), "\(result.errors)")
+        }
+    }
+
+    @Test("SQL that ends at a near match rolls its transaction back")
+    func nearMatch() async throws {
+        var log = ScriptedLog()
+        log.insert(["a": "x"], commits: false)
+        log.insert(["a": "X"], begins: false)
+        let result = try await log.inspect(["--format", "sql", "--where", "a='x'"])
+        #expect(result.status == .code(64) && result.text.hasSuffix("'x');\nROLLBACK;\n"), "\(result.text)")
     }
 
     @Test("SQL ends before JSON that it cannot write exactly")

@@ -22,9 +22,9 @@ struct ScriptedLog {
     ///   - statement: the text of a ROWS_QUERY event.
     mutating func insert(
         _ row: KeyValuePairs<String, String>, into table: String = "t", of database: String = "d", isNamed: Bool = true,
-        statement: String? = nil, commits: Bool = true
+        statement: String? = nil, begins: Bool = true, commits: Bool = true
     ) {
-        query("BEGIN", in: database)
+        if begins { query("BEGIN", in: database) }
         if let statement { add(.rowsQuery, [0] + statement.utf8) }
         // DEFAULT_CHARSET with utf8mb4, and COLUMN_NAME.
         var optional: [UInt8] = [2, 1, 45]

@@ -56,7 +56,6 @@ package final class FilterMatches: Sendable {
     private let seen = Mutex(Seen())
     private let hasMatch = Atomic<Bool>(false)
     private let hasMissingValue = Atomic<Bool>(false)
-    private let hasStatement = Atomic<Bool>(false)
     private let hasKind = Atomic<Bool>(false)
     private let hasThread = Atomic<Bool>(false)
 
@@ -66,8 +65,6 @@ package final class FilterMatches: Sendable {
 
     func noteMatch() { if !hasMatch.load(ordering: .relaxed) { hasMatch.store(true, ordering: .relaxed) } }
     private func noteMissingValue() { if !hasMissingValue.load(ordering: .relaxed) { hasMissingValue.store(true, ordering: .relaxed) } }
-    /// Notes the database of a statement that is selected.
-    func noteStatement() { if !hasStatement.load(ordering: .relaxed) { hasStatement.store(true, ordering: .relaxed) } }
     /// Notes a change of a kind that `--type` names.
     func noteKind() { if !hasKind.load(ordering: .relaxed) { hasKind.store(true, ordering: .relaxed) } }
     /// Notes a connection that `--thread` names.
@@ -78,8 +75,8 @@ package final class FilterMatches: Sendable {
     /// Notes what the answer may lack.
     package func take(_ limit: Limit, _ text: String) { seen.withLock { $0.limits[limit] = $0.limits[limit] ?? text } }
 
-    /// Notes the tables of a DDL statement that is shown. A pattern that matches one of them is not misspelt.
-    func take(defined names: [(database: String, table: String)], of filter: RowFilter) {
+    /// Notes the tables of a statement that is shown. A pattern that matches one of them is not misspelt.
+    package func take(defined names: [(database: String, table: String)], of filter: RowFilter) {
         seen.withLock { seen in
             for (database, table) in names {
                 seen.fittingDatabases.formUnion(filter.databases.filter { $0.matches(database.utf8) })
@@ -197,8 +194,7 @@ package final class FilterMatches: Sendable {
                     + (schema.map { ", and no \(noun) of \($0.source)" } ?? "") + Self.advice(text, names),
                 hint: schema == nil ? "if the name is right, omit it, or confirm it with --schema" : nil)
         }
-        let hasStatement = hasStatement.load(ordering: .relaxed)
-        let databases = filter.databases.map { ($0.text, hasStatement || seen.fittingDatabases.contains($0) || exists($0)) }
+        let databases = filter.databases.map { ($0.text, seen.fittingDatabases.contains($0) || exists($0)) }
         try check(databases, of: "--database", "database", seen.databases)
         try check(filter.tables.map { ($0.text, seen.fittingTables.contains($0) || exists($0)) }, of: tableOption, "table", seen.tableNames)
 
@@ -216,7 +212,7 @@ package final class FilterMatches: Sendable {
                 guard let similar = similar.min() else { continue }
                 throw ToolError(
                     .usage, file: option, "'\(text)' excludes nothing, but resembles \(similar), which has selected changes",
-                    hint: "correct the name, or omit it")
+                    hint: "correct the name; if it is right, confirm it with --schema")
             }
         }
         let (rows, statements) = (seen.excludingRows, seen.excludingStatements)
@@ -233,7 +229,7 @@ package final class FilterMatches: Sendable {
     package func notes(on filter: RowFilter, tableOption: String = "--table") -> [String] {
         var notes: [String] = []
         seen.withLock { seen in
-            let databases = hasStatement.load(ordering: .relaxed) ? [] : filter.databases.filter { !seen.fittingDatabases.contains($0) }
+            let databases = filter.databases.filter { !seen.fittingDatabases.contains($0) }
             notes += Self.notes(on: databases.map(\.text), of: "--database", "database", seen.databases)
             // If no database matches, no table does.
             let tables = databases.isEmpty ? filter.tables.filter { !seen.fittingTables.contains($0) } : []

@@ -94,7 +94,7 @@ package struct RowFilter: Sendable {
         guard !databases.isEmpty else { return true }
         let name = database.array
         let isWanted = databases.contains { $0.matches(name) }
-        if isWanted { sightings.noteStatement() }
+        if isWanted { sightings.take(defined: [(database.string, "")], of: self) }
         return isWanted
     }
 }

@@ -51,6 +51,25 @@ extension SchemaStore {
         }
     }
 
+    /// Checks the tables that were printed from a watched log which has ended. The statements after its end are not known.
+    ///
+    /// - Parameter end: the log has all statements up to this second since 1970.
+    /// - Throws: if a table got its column names from the server, and was altered there after that time.
+    package func checkWatched(endingAt end: UInt32) throws(ToolError) {
+        guard let server, let watched = monitor.locked({ watched }) else { return }
+        let printed = watched.namelessTables
+        let names = serverNames.filter {
+            watched.isIncomplete || printed.contains(Name(database: rewritten($0).database, table: $0.table).folded)
+        }
+        guard !names.isEmpty else { return }
+        let times: [TableName: UInt32]
+        do { times = try server.connect().creationTimes(of: names) } catch { throw ToolError(error) }
+        guard let name = names.filter({ times[$0].map { $0 > end && $0 <= time } == true }).min() else { return }
+        throw ToolError(
+            .failure, file: "--schema", "\(name.quoted) was altered after the input, so it may have been printed with the wrong columns",
+            hint: "save the input in a file, or specify an SQL dump from the time of the input with --schema")
+    }
+
     private func rewritten(_ name: TableName) -> TableName {
         tables[Name(database: name.database, table: name.table)] != nil
             ? name : TableName(database: rewrite.newName(of: name.database) ?? name.database, table: name.table)

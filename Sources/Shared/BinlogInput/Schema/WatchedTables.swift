@@ -61,6 +61,12 @@ struct WatchedTables {
         shown[database, default: [:]].keys.map { SchemaStore.Name(database: database, table: $0) }
     }
 
+    /// The printed tables whose column names are not in the log, in lower case.
+    var namelessTables: Set<SchemaStore.Name> {
+        let maps = shown.values.flatMap(\.values).joined().map(\.map).filter { $0.columns.contains { $0.name == nil } }
+        return Set(maps.map { SchemaStore.Name(database: $0.database, table: $0.table).folded })
+    }
+
     /// Takes a table that was printed.
     mutating func note(_ map: TableMapEvent, shownAs columns: [TableMapEvent.Column], at order: UInt64) {
         let name = SchemaStore.Name(database: map.database, table: map.table).folded

@@ -15,13 +15,15 @@ extension Printer {
             switch ChangedTables(of: query, options.rewrite) {
             case .named(let names):
                 names.contains {
-                    rows.mayInclude(database: $0.database, table: $0.table) && !rows.excludes(database: $0.database.utf8)
+                    // Without row images, a statement may have changed a selected table of its database through a view or a trigger.
+                    rows.mayInclude(database: $0.database, table: kind == .statement ? "" : $0.table)
+                        && !rows.excludes(database: $0.database.utf8)
                         && !rows.excludes(database: $0.database, table: $0.table)
                 }
             case .unknown: rows.mayBeNamed(in: query, options.rewrite) && rows.exclusion(of: query, options.rewrite) != .everything
             }
         guard isSelected else { return }
-        throw stop(before: "a statement that changes a selected table, and that the filters do not write (\(query.excerpt))")
+        throw stop(before: "a statement that may change a selected table, and that the filters do not write (\(query.excerpt))")
     }
 
     /// - Throws: `unsupported` if the script omits a change of a parent table that may have cascaded to a selected table.

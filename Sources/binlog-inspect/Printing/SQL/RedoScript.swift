@@ -50,12 +50,22 @@ enum RedoScript {
         \(saved.saving)\(RowSession.checkConstraints(SavedVariables.save));
         \(mysqlVariables.map { "/*!\($0) SET @kingbus_\($1)=@@SESSION.\($1) */;\n" }.joined())\
         SET @@SESSION.sql_safe_updates=0,@@SESSION.completion_type=0;
-        \(rowState)
+        \(rowState)\
+        SET \(TriggerPrivilege.accountAssignment);
+
         """
+
+    /// Setting one of these needs a privilege that a script of row changes does not need. So only those that have changed are set.
+    private static let restoringMySQLVariables: String =
+        "SET @kingbus_sql='SET @kingbus_sql=NULL';\n"
+        + mysqlVariables.map { version, name in
+            let (value, former) = ("@@SESSION.\(name)", "@kingbus_\(name)")
+            return "/*!\(version) SET @kingbus_sql=CONCAT(@kingbus_sql,IF(\(value)<=>\(former),'',',\(value)=\(former)')) */;\n"
+        }.joined() + "PREPARE kingbus_restoring FROM @kingbus_sql; EXECUTE kingbus_restoring; DEALLOCATE PREPARE kingbus_restoring;\n"
 
     static let epilogue = """
         SET TIMESTAMP=DEFAULT;
-        \(mysqlVariables.map { "/*!\($0) SET @@SESSION.\($1)=@kingbus_\($1) */;\n" }.joined())\
+        \(restoringMySQLVariables)\
         \(saved.restoring)\(RowSession.checkConstraints(SavedVariables.restore));
 
         """

@@ -12,11 +12,14 @@ struct TriggerChecks {
     }
 
     private var printed: Set<Subject> = []
+    /// The tables for which the account's privilege was checked.
+    private var checked: Set<TableName> = []
     /// The subject of the last event. It saves the look-up for most events.
     private var last: (table: TablePrinting, kind: ChangeKind)?
 
     mutating func removeAll() {
         printed.removeAll(keepingCapacity: true)
+        checked.removeAll(keepingCapacity: true)
         last = nil
     }
 
@@ -25,13 +28,24 @@ struct TriggerChecks {
         guard last?.table !== table || last?.kind != kind else { return }
         last = (table, kind)
         guard printed.insert(Subject(table: table.name, kind: kind)).inserted else { return }
-        sink.append(contentsOf: ScriptStop.head)
-        sink.append("EXISTS(SELECT 1 FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA=")
-        Array(table.name.database.utf8).withUnsafeBytes { sink.append(sqlText: $0) }
-        sink.append(" AND EVENT_OBJECT_TABLE=")
-        Array(table.name.table.utf8).withUnsafeBytes { sink.append(sqlText: $0) }
-        sink.append(utf8: " AND EVENT_MANIPULATION='\(kind.rawValue.uppercased())')")
-        let name = String(decoding: table.textName, as: UTF8.self)
-        sink.append(contentsOf: ScriptStop.end("a trigger would fire again; drop it here for the replay, or use mysqlbinlog: \(name)"))
+        let (database, name) = (Self.literal(table.name.database), Self.literal(table.name.table))
+        func stop(if condition: String, _ reason: String) {
+            sink.append(contentsOf: ScriptStop.head)
+            sink.append(utf8: condition)
+            sink.append(contentsOf: ScriptStop.end("\(reason): \(String(decoding: table.textName, as: UTF8.self))"))
+        }
+        if checked.insert(table.name).inserted {
+            stop(if: TriggerPrivilege.isMissing(database: database, table: name), "to check for triggers, grant TRIGGER to this account on")
+        }
+        let triggers = TriggerPrivilege.triggers(database: database, table: name)
+        stop(
+            if: "EXISTS(SELECT 1 FROM \(triggers) AND EVENT_MANIPULATION='\(kind.rawValue.uppercased())')",
+            "a trigger would fire again; drop it here and continue with the transaction of this line, or use mysqlbinlog")
+    }
+
+    private static func literal(_ text: String) -> String {
+        var sink = ByteSink(capacity: 256)
+        Array(text.utf8).withUnsafeBytes { sink.append(sqlText: $0) }
+        return sink.string
     }
 }

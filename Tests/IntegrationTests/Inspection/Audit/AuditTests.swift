@@ -18,6 +18,7 @@ extension IntegrationTests {
                 "objects": audit.selectsByObject, "gaps": audit.namesGaps, "CSV": audit.writesCSV, "hiding": audit.redacts,
                 "former names": audit.redactsFormerNames, "binary text": audit.showsBinaryText, "a password": audit.namesSpace,
                 "rollback SQL": audit.commentsSQL, "account rows": audit.masksAccountRows, "replays": audit.replaysOrStops,
+                "a pipe": audit.checksEndOfPipe,
             ])
         }
 
@@ -255,6 +256,12 @@ private struct Audit: Sendable {
             scripts.append(folder.path("\(number).sql"))
             try await inspect(["--format", "sql", "-r", scripts[number]] + filter + files)
         }
+        // Without a schema, the binlog shows only that the table has children.
+        let program = try Repository.program("binlog-inspect")
+        let omitted = try await Command.run(program, ["--format", "sql", "--table", "fb.child"] + files)
+        #expect(omitted.status == .code(1) && omitted.errors.contains("add --schema"), "\(omitted.errors)")
+        scripts.append(folder.path("nameless.sql"))
+        try await Command.succeed(program, ["--format", "sql", "--table", "fb.*", "-r", scripts[2]] + files)
         for script in scripts {
             try await server.begin(with: "\(RepairedServer.items(2)); \(child)")
             #expect(try await replay(script).status == .code(0))
@@ -262,12 +269,33 @@ private struct Audit: Sendable {
         }
         try await server.begin(with: "\(RepairedServer.items(2)); CREATE TRIGGER counted AFTER DELETE ON t FOR EACH ROW SET @n=1")
         expect(try await replay(scripts[0]).errors, has: ["a trigger would fire again"])
+        try await mysql.execute("CREATE USER replayer; GRANT SELECT, INSERT, UPDATE, DELETE ON fb.* TO replayer")
+        expect(try await replay(scripts[0], options: ["--user=replayer"]).errors, has: ["grant TRIGGER to this account"])
         #expect(try await mysql.query("SELECT COUNT(*) FROM fb.t") == [["2"]])
+        try await mysql.execute("DROP TRIGGER fb.counted; GRANT TRIGGER ON fb.* TO replayer")
+        let allowed = try await replay(scripts[0], options: ["--user=replayer"])
+        #expect(allowed.status == .code(0), "\(allowed.errors)")
     }
 
-    private func replay(_ script: String) async throws -> CommandResult {
+    func checksEndOfPipe() async throws {
+        let files = try await write("UPDATE t SET price=1; FLUSH BINARY LOGS")
+        func piped() async throws -> CommandResult {
+            try await Command.run(
+                Repository.program("binlog-inspect"), ["--schema", server.url, "-"], environment: RepairedServer.environment,
+                input: files[0])
+        }
+        let time = try await mysql.value("SELECT UNIX_TIMESTAMP()")
+        #expect(try await piped().status == .code(0))
+        try await eventually("the next second") { try await mysql.value("SELECT UNIX_TIMESTAMP()") != time }
+        try await server.run("ALTER TABLE t RENAME COLUMN price TO fee")
+        let altered = try await piped()
+        #expect(altered.status == .code(1) && altered.errors.contains("`fb`.`t` was altered after the input"), "\(altered.errors)")
+    }
+
+    private func replay(_ script: String, options: [String] = []) async throws -> CommandResult {
         let client = try await RealServers.program("mysql", of: mysql.release)
-        return try await Command.run(client, ["--ssl-mode=DISABLED"] + mysql.clientOptions, environment: ["MYSQL_PWD": nil], input: script)
+        return try await Command.run(
+            client, ["--ssl-mode=DISABLED"] + mysql.clientOptions + options, environment: ["MYSQL_PWD": nil], input: script)
     }
 
     func showsBinaryText() async throws {

@@ -84,7 +84,18 @@ import Testing
         log.insert(["iban": "SECRET"])
         let options = ["--redact", "iban", "--table", "d.t"]
         expect(try await log.inspect(options), has: ["account=…", "iban=…"])
-        expect(try await log.inspect(options, isPiped: true), code: 64, has: ["earlier rows have it as `account`"])
+        expect(try await log.inspect(options, isPiped: true), code: 64, has: ["other rows have it as `account`"])
+    }
+
+    @Test("a rename is refused if the inputs lack its statement")
+    func unloggedRename() async throws {
+        var log = ScriptedLog()
+        log.insert(["name": "first", "account": "SECRET"])
+        log.insert(["name": "second", "iban": "SECRET"])
+        let refused = try await log.inspect(["--redact", "iban", "--format", "csv"])
+        expect(refused, code: 64, has: ["other rows have it as `account`"])
+        #expect(!refused.text.contains("SECRET"))
+        expect(try await log.inspect(["--redact", "iban,account"]), has: ["account=…", "iban=…"])
     }
 
     // MARK: - Generated columns

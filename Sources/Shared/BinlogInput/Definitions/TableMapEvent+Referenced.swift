@@ -1,0 +1,7 @@
+import Common
+
+extension TableMapEvent {
+    /// Whether a foreign key referenced a table of the statement: `TM_REFERRED_FK_DB_F` of MySQL's `log_event.h`. MariaDB and replicas
+    /// never set it.
+    package var hasReferencedFlag: Bool { flags & 1 << 1 != 0 }
+}
