@@ -14,8 +14,8 @@ import Testing
             var bytes: [UInt8] = []
             QueryEvent.encode(
                 statement.utf8, database: "shop".utf8, threadID: 1, in: EventEnvelope(serverID: 1, checksum: .none), into: &bytes)
-            changes.add(
-                try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: try GTID(parsing: "\(SampleStatus.source):\(index + 1)"))
+            let gtid = try GTID(parsing: "\(SampleStatus.source):\(index + 1)")
+            changes.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: gtid, at: 0)
         }
         return try #require(changes.tables[name])
     }

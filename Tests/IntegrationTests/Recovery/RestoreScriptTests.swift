@@ -74,7 +74,7 @@ extension IntegrationTests {
                 """
                 USE shop; SET foreign_key_checks = 0; TRUNCATE carts; TRUNCATE picks; TRUNCATE names; TRUNCATE fees; TRUNCATE slots;
                 ALTER TABLE banks DROP iban; ALTER TABLE memos DROP note; DROP TABLE moods, sizes; INSERT INTO carts (name) VALUES ('new');
-                ALTER TABLE names MODIFY name VARCHAR(8); ALTER TABLE fees MODIFY fee DECIMAL(4, 1); UPDATE banks SET id = 20 WHERE id = 2;
+                ALTER TABLE carts MODIFY name CHAR(20); ALTER TABLE names MODIFY name VARCHAR(8); ALTER TABLE fees MODIFY fee DECIMAL(4, 1); UPDATE banks SET id = 20 WHERE id = 2;
                 SET binlog_format = STATEMENT; REPLACE INTO memos VALUES (2, 'eve')
                 """)
             try await shop.waitUntilStored()
@@ -139,6 +139,11 @@ extension IntegrationTests {
             #expect(mixed.contains("have deleted 1 row of shop.buyers") && mixed.contains("to NULL in shop.hints."), "\(mixed)")
             try await shop.run(scriptIn: mixed)
             #expect(try await rows(all, at: shop) == "1 wrong;2 wrong;11;101")
+
+            let third = try await commit("DELETE FROM buyers WHERE id = 1")
+            _ = try await commit("SET binlog_format = STATEMENT; DELETE FROM buyers WHERE id = 2")
+            let unknown = try await shop.restore(["shop.buyers", "--before", third] + backup, exiting: 5).text
+            #expect(unknown.contains("no rows into shop.buyers: other connections may have deleted"), "\(unknown)")
         }
 
         /// The rows of queries in the database `shop`, on one line.

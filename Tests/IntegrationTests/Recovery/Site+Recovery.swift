@@ -184,7 +184,11 @@ extension Site {
 
     /// The settings that differ from earlier ones, apart from the note that stays after `--skip`.
     func settingsBesideNote(since earlier: Set<[String]>) async throws -> Set<[String]> {
-        try await settings().symmetricDifference(earlier).filter { !$0.contains("init_replica") && !$0.contains("init_slave") }
+        func isNote(_ row: [String]) -> Bool { row.contains("init_replica") || row.contains("init_slave") }
+        let (now, former) = (try await settings(), earlier.first(where: isNote)?.last ?? "")
+        let ended = /\/\* kingbus_pitr before= skip=\S+ saved=\w+ ended=yes \*\//
+        return now.filter { !isNote($0) || $0.last?.contains(ended) != true || $0.last?.replacing(ended, with: "") != former }
+            .symmetricDifference(earlier.filter { !isNote($0) })
     }
 
     /// The settings of the spare server that a recovery must leave as they were.

@@ -116,6 +116,11 @@ extension IntegrationTests {
             #expect(second.status == .code(0), "\(second.errors)")
             let rows = try await site.spare.query("SELECT count FROM shop.stock; SELECT order_id, body FROM shop.notes")
             #expect(rows == [["0"], ["5"], ["1", "[1]"], ["2", "[3]"]])
+
+            // This is what a newer dump leaves, which contains the skipped transactions.
+            let executed = try await site.spare.executedGTIDSet()
+            try await site.onSpare("SET GLOBAL read_only = OFF; RESET BINARY LOGS AND GTIDS; SET GLOBAL gtid_purged = '\(executed)'")
+            try await site.expectPitrRefusal("a backup seems to have been loaded since", ["--to-end", "--skip", wrong])
         }
 
         @Test("MySQL 5.7 without a binlog is recovered, with a filter and a skipped transaction")
@@ -134,6 +139,11 @@ extension IntegrationTests {
             #expect(result.status == .code(0), "\(result.errors)")
             #expect(try await site.spare.tableChecksums("shop") == tables)
             #expect(try await site.spare.query("SHOW SLAVE STATUS; SHOW DATABASES LIKE 'crm'").isEmpty)
+
+            // A later release gives a table of a dump another collation than the primary has.
+            let newer = try await MySQLServer.start("newer", release: .v80)
+            try await newer.execute("SET sql_log_bin = 0; CREATE DATABASE shop; CREATE TABLE shop.names (name CHAR(9)) CHARSET utf8mb4")
+            try await site.expectPitrRefusal("shop.names has the collation utf8mb4_0900_ai_ci", ["--before", drop], on: newer)
         }
     }
 }

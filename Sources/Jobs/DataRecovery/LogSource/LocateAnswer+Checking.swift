@@ -22,7 +22,8 @@ extension LocateAnswer {
         throw ToolError(
             .unreachable,
             "cannot determine the end of the cluster log, because the node has no leader and may lack the newest transactions",
-            hint: "wait for a leader, or rebuild a lost cluster with kingbus-ctl recover"
-                + (previous.map { "; the node's last transaction is at \($0.time), and \(gtidOption) \($0.gtid) needs no leader" } ?? ""))
+            hint: "wait for a leader, read the archive with --from, or rebuild a lost cluster with kingbus-ctl recover"
+                + (previous.map { "; the node's last transaction is at \($0.time), and \(gtidOption) \($0.gtid) stops just before it" }
+                    ?? ""))
     }
 }

@@ -53,6 +53,7 @@ package struct PitrJob: PlannedJob {
         let log = try nodes.log()
         try restored.check(lowerCaseTableNames: log.lowerCaseTableNames)
         try restored.check(release: log.release)
+        try restored.checkNoteIsCurrent(on: mysql)
         try restored.checkCollations(upstream: log.release, on: mysql)
         var plan = try request.plan(for: restored, to: point, beforePoint: try status.set(point.gtidSetBefore), log)
         plan.tls = source.isCluster ? status.tlsSettings.replicas : nil

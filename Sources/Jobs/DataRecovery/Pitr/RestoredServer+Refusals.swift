@@ -52,6 +52,19 @@ extension RestoredServer {
         )
     }
 
+    /// The note of a recovery survives the load of another dump, which may contain the transactions that the note calls skipped. A dump
+    /// leaves all its transactions in `gtid_purged`, and a recovery leaves them in the binlog.
+    func checkNoteIsCurrent(on mysql: MySQLSession) throws(ToolError) {
+        let logged = facts.executed.subtracting(facts.purged)
+        guard note == nil, !skipped.isEmpty, logged == logged.committed(at: facts.serverUUID),
+            try mysql.value("SELECT @@log_bin AND @@\(dialect.name(of: "log_replica_updates"))") == "1"
+        else { return }
+        let variable = dialect.name(of: PitrNote.variable)
+        throw .refusal(
+            "an earlier recovery has skipped \(skipped.briefText), but a backup seems to have been loaded since",
+            "run \(dialect.save) \(variable) = '' after you load a backup; to skip these transactions, the backup must be older")
+    }
+
     /// A dump of MySQL 5.7 omits the default collation of utf8mb4. A later release has another default, which compares text differently.
     func checkCollations(upstream: ServerVersion?, on mysql: MySQLSession) throws(ToolError) {
         guard let upstream, upstream < ServerVersion(8, 0, 0), facts.release >= ServerVersion(8, 0, 0) else { return }

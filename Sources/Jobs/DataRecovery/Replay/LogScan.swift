@@ -48,7 +48,7 @@ extension LogVisitor {
     func take(event: RawSpan, _ type: EventType, _ checksum: ChecksumAlgorithm, of gtid: GTID) {}
 }
 
-/// Reads the statements and the names of changed tables at a node's MySQL port. It decodes no rows.
+/// Reads the statements and the names of changed tables at a node's MySQL port. A visitor that needs rows decodes them itself.
 struct LogScan {
     /// Only so many bytes of a statement are read.
     private static let maxEventBytes = 16 << 20
@@ -96,6 +96,13 @@ struct LogScan {
             }
         }
         return state.seen
+    }
+
+    /// A decoder for the events that a visitor gets. All releases of MySQL with GTIDs write them in the same format.
+    static func makeRowDecoder() -> RowDecoder {
+        let lengths = FormatDescriptionEvent.currentPostHeaderLengths
+        return RowDecoder(
+            format: FormatDescriptionEvent(serverVersion: "8.0.0", postHeaderLengths: lengths, checksum: ChecksumAlgorithm.none))
     }
 
     private static func nextFile(of binlog: ServerBinlog) throws(ToolError) -> String? {

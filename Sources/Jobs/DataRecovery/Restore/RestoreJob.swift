@@ -35,16 +35,23 @@ struct RestoreJob: PlannedJob {
             point.accident?.harms.values.joined().filter { $0.place == point.accident?.first.place && !$0.statement.outline.isConditional }
             ?? []
         let contents = try replay.survey(for: analysis)
+        // It is read only if it is needed, and once for each selection.
+        var aftermath: Aftermath?
+        func readAftermath() async -> Aftermath {
+            if let aftermath { return aftermath }
+            let found = await Self.aftermath(of: point, replay, request)
+            aftermath = found
+            return found
+        }
         if !request.searchesAccident {
             let keys = try delivery.target?.foreignKeys() ?? []
             delivery.include(
-                await CascadeSearch.children(of: replay, contents, analysis, production: keys, after: point) {
-                    await Self.aftermath(of: point, replay, request)
-                })
+                await CascadeSearch.children(of: replay, contents, analysis, production: keys, after: point) { await readAftermath() })
+            if !delivery.cascaded.isEmpty { aftermath = nil }
             replay.selection = delivery.selection
         }
         plan = try replay.plan(for: analysis, contents, harmed: Set(harms.map(\.table)).filter { !$0.table.isEmpty })
-        try await OmittedObjects.check(replay, contents, at: point) { await Self.aftermath(of: point, replay, request) }
+        try await OmittedObjects.check(replay, contents, at: point) { await readAftermath() }
         report.backup?.add(plan, isSQL: replay.backup.isSQL)
         report.sameConnection = await Self.action(at: point, replay, request, in: dialogue)
         (self.replay, self.delivery, self.point, planned) = (replay, delivery, point, report)

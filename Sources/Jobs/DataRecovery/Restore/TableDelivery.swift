@@ -172,7 +172,8 @@ struct TableDelivery {
         return try restored.map { table throws(ToolError) in
             try TableReturn(
                 of: table, isNamed: selection.names.contains(table.name), isCascaded: cascaded.contains(table.name), replayed?.aftermath,
-                later: later[table.name], production: servers.production.map { ($0, keys) })
+                later: later[table.name], hasIncident: replayed != nil && request.before != nil,
+                production: servers.production.map { ($0, keys) })
         }
     }
 

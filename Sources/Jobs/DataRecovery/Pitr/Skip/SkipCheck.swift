@@ -32,9 +32,7 @@ struct SkipCheck: LogVisitor {
     private let plan: PitrPlan
     private let maxRows: Int
     private let readKeys: (TableName) throws(ToolError) -> TableKeys
-    private var decoder = RowDecoder(
-        format: FormatDescriptionEvent(
-            serverVersion: "8.0.0", postHeaderLengths: FormatDescriptionEvent.currentPostHeaderLengths, checksum: ChecksumAlgorithm.none))
+    private var decoder: RowDecoder = LogScan.makeRowDecoder()
     private var tables: [TableName: SkippedRows] = [:]
     private var keys: [TableName: TableKeys] = [:]
     /// The foreign keys that the log creates, by their parents.

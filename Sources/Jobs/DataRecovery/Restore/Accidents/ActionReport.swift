@@ -66,7 +66,7 @@ struct ActionReport: Encodable {
         if !writtenSince.isEmpty {
             lines.append(
                 "The command below restores to the point before the first of these statements. Its copies of "
-                    + "\(Wording.list(writtenSince)) therefore lack later row changes, so restore these tables separately.")
+                    + "\(Wording.list(writtenSince)) therefore lack later row changes. To get those, restore these tables in a second run.")
         }
         return lines + (widerCommand.map { ["To also restore the rows that these statements removed, run this instead:", $0] } ?? [])
     }

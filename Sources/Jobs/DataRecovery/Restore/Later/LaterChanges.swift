@@ -2,7 +2,7 @@ import BinlogInput
 import Common
 
 /// What the log does to the columns and the rows of some tables after the recovery point. The recovery script must keep these changes.
-struct LaterChanges {
+struct LaterChanges: LogVisitor {
     /// The changes of one table.
     struct Table {
         var lineage: ColumnLineage
@@ -15,6 +15,8 @@ struct LaterChanges {
         var isEmptied: Bool = false
         /// Whether rows were deleted, or may have been.
         var hasDeletes: Bool = false
+        /// Whether another connection than the incident's has deleted rows after the incident, or may have.
+        var hasDeletesByOthers: Bool = false
         /// Whether the incident's connection has updated rows in the first transaction after the recovery point.
         var isUpdatedByIncident: Bool = false
     }
@@ -28,15 +30,15 @@ struct LaterChanges {
     private var (gtid, thread): (GTID?, UInt32) = (nil, 0)
     /// The statements of each table that an online schema change has created after the recovery point.
     private var shadows: [TableName: [[ColumnClause]]] = [:]
+    private var decoder: RowDecoder = LogScan.makeRowDecoder()
+    /// The last transaction that has mapped one of the tables.
+    private var mapping: GTID?
 
     init(of tables: [TableName: Table], ignoresLetterCase: Bool, incident: GTID?) {
         (self.tables, self.ignoresLetterCase, self.incident) = (tables, ignoresLetterCase, incident)
     }
 
-    func follows(_ map: TableMapEvent) -> Bool { tables[folded(TableName(database: map.database, table: map.table))] != nil }
-
-    /// Gets each statement, also `BEGIN`.
-    mutating func add(_ query: borrowing QueryEvent, of gtid: GTID) {
+    mutating func take(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64) {
         (self.gtid, thread) = (gtid, query.threadID)
         guard !query.isFrame else { return }
         guard let effects = TableStatement(query, isMariaDB: false)?.effects else {
@@ -45,6 +47,9 @@ struct LaterChanges {
             for name in tables.keys where changed.mayInclude(database: name.database, table: name.table) {
                 tables[name]?.rows = nil
                 tables[name]?.hasDeletes = true
+                guard !["INSERT", "UPDATE"].contains(StatementWords(query.query).first) else { continue }
+                if gtid == incident { deletingThread = thread }
+                if isByOthers { tables[name]?.hasDeletesByOthers = true }
             }
             return
         }
@@ -71,8 +76,22 @@ struct LaterChanges {
         }
     }
 
-    /// Gets the row events of the tables that it follows.
-    mutating func add(_ rows: inout RowReader) throws(CodecError) {
+    func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64) {}
+
+    func needsEvent(_ type: EventType, of gtid: GTID) -> Bool { type == .tableMap || mapping == gtid }
+
+    mutating func take(event: RawSpan, _ type: EventType, _ checksum: ChecksumAlgorithm, of gtid: GTID) throws(CodecError) {
+        guard type != .tableMap else {
+            let map = try decoder.addTable(event, checksum: checksum)
+            if tables[folded(TableName(database: map.database, table: map.table))] != nil { mapping = gtid }
+            return
+        }
+        guard let (head, plan) = try decoder.plan(for: event, checksum: checksum) else { return }
+        var rows = try RowReader(event, event: head, plan: plan)
+        try add(&rows)
+    }
+
+    private mutating func add(_ rows: inout RowReader) throws(CodecError) {
         let (map, action) = (rows.plan.table, rows.event.action)
         let name = folded(TableName(database: map.database, table: map.table))
         guard var table = tables.removeValue(forKey: name) else { return }
@@ -84,9 +103,12 @@ struct LaterChanges {
         let fits =
             (map.columns.count == columns.count || map.columns.count > columns.count && table.hasHiddenColumns)
             && zip(map.columns, columns).allSatisfy { $0.name == nil || $0.name?.lowercased() == $1.name.lowercased() }
-        let isByOthers = deletingThread != nil && (thread != deletingThread || gtid?.tsid != incident?.tsid)
+        if action == .delete, isByOthers { table.hasDeletesByOthers = true }
         guard fits, try table.rows?.add(&rows, of: columns, isByOthers: isByOthers) == true else { return table.rows = nil }
     }
+
+    /// Whether the current transaction is after the incident's DELETE, and of another connection.
+    private var isByOthers: Bool { deletingThread != nil && (thread != deletingThread || gtid?.tsid != incident?.tsid) }
 
     private mutating func alter(_ name: TableName, by statements: [[ColumnClause]]) {
         for clauses in statements { tables[name]?.lineage.apply(clauses) }

@@ -38,7 +38,11 @@ struct ColumnFill {
         for column in columns { try fill(column, in: tables, where: [isOwn, isSame].filter { $0 != "TRUE" }, history) }
 
         let changed = "FROM \(tables) WHERE \(isOwn) AND NOT (\(isSame))"
-        let count = servers.count(changed) ?? 0
+        guard let count = servers.count(changed) ?? (table.isKnown ? nil : 0) else {
+            statements = []
+            shortfalls.append("The script restores no values of \(table.name.plain): \(ScriptServers.failedComparison)")
+            return
+        }
         check = ScriptGuard(
             condition: "(SELECT COUNT(*) \(changed)) > \(count)",
             reason:

@@ -40,7 +40,8 @@ struct RowReturn {
         guard let merge else { return }
         let restoredCount = servers.count(restored: merge.from.replacing(copy.quoted, with: table.name.quoted))
         count = table.isKnown ? servers.count(merge.free) : table.mergesDeletedRows ? nil : restoredCount
-        findConflicts(merge)
+        if count == nil, table.isKnown { refuseUncompared() } else { findConflicts(merge) }
+        guard self.merge != nil else { return }
         if merge.isTaken == nil { preventRepetition(merge, restoredCount: restoredCount ?? 0) }
         // The rows of such a child are counted before their parents are back.
         if checkedKeys.contains(where: { parents[$0.parent] != nil }) { count = nil }
@@ -54,6 +55,12 @@ struct RowReturn {
         if parents.values.contains(where: { $0.check != nil }) { self.merge?.conditions.append("\(ScriptGuard.variable) IS NULL") }
     }
 
+    /// A query that has failed must not count as one that has found no conflict.
+    private mutating func refuseUncompared() {
+        (merge, count, endangersChildren) = (nil, nil, true)
+        shortfalls.append("The script inserts no rows into \(table.name.plain): \(ScriptServers.failedComparison)")
+    }
+
     /// Why no row can be inserted correctly, with the way on.
     private func obstacle(parents: [TableName: RowReturn], _ present: DefinedTable) throws(ToolError) -> String? {
         if case let unsure = parents.filter(\.value.endangersChildren).keys, !unsure.isEmpty {
@@ -62,6 +69,10 @@ struct RowReturn {
         }
         if table.isCascaded, table.later?.isEmptied == true {
             return "it was emptied or replaced after the incident. If you need the rows, specify that table in the command."
+        }
+        if table.mergesDeletedRows, table.hasUnknownDeletes {
+            return "other connections may have deleted rows after the incident, and the cluster log does not show which. Undo only the"
+                + " incident with flashback, or restore all deleted rows with --until."
         }
         if case let gone = table.unexplainedColumns, !gone.isEmpty {
             return "it no longer has \(Wording.list(gone)), and the cluster log does not show why. Insert the rows from the copy yourself."
@@ -133,7 +144,7 @@ struct RowReturn {
         guard let isTaken = merge.isTaken else { return }
         let (name, history) = (table.name.plain, table.mergesDeletedRows ? table.later?.rows : nil)
         let key = table.matchingKey.map { [table.matching($0)] } ?? []
-        let equal = table.sameValues(in: table.restored.columns)
+        let equal = table.isSameRow
         func conflicts(unless same: String) -> String {
             "\(merge.from) WHERE (\(isTaken)) AND NOT EXISTS (SELECT 1 FROM \(table.name.quoted) p WHERE \((key + [same]).joined(separator: " AND ")))"
         }
@@ -143,11 +154,12 @@ struct RowReturn {
         let rows = conflicts(unless: reused.map { "((\($0)) IS NOT TRUE OR \(equal))" } ?? equal)
         let known =
             table.isKnown ? servers.count(rows) : reused.flatMap { servers.count(restored: "FROM \(table.name.quoted) r WHERE \($0)") }
+        guard known != nil || !table.isKnown else { return refuseUncompared() }
         if let known, known > 0 {
             endangersChildren = true
             shortfalls.append(
                 "\(Wording.count(known, "restored row", "restored rows")) of \(name) \(known == 1 ? "stays" : "stay") out, because a different"
-                    + " row has the same key. If both rows are valid, give one of them a new key. To list the restored ones: SELECT r.* \(rows);"
+                    + " row has the same key. If both rows are valid, give the one in production a new key, and run the command again. To list the restored ones: SELECT r.* \(rows);"
             )
         }
         guard table.mergesDeletedRows, let later = table.later else { return }
@@ -180,6 +192,10 @@ struct RowReturn {
 
 /// The servers that the command asks while it writes the recovery script.
 struct ScriptServers {
+    /// The rest of a sentence if production has a table, and ``count(_:)`` gives no result for it.
+    static let failedComparison: String =
+        "the query that compares it with its copy has failed. Check that the account can read it and its parents, and run the command again."
+
     /// Has the restored tables under their own names.
     let source: MySQLSession
     /// Has the present tables and the copies; nil without `--into`.

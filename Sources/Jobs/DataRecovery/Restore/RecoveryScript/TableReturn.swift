@@ -32,6 +32,8 @@ struct TableReturn {
     let isCascaded: Bool
     /// Nil if the log after the recovery point is not known.
     let later: LaterChanges.Table?
+    /// Whether other connections than the incident's may have deleted rows, and the log does not show which.
+    let hasUnknownDeletes: Bool
     /// The present name of each restored column that the table still has, or has again.
     private(set) var presentNames: [String: String] = [:]
     /// Whether the triggers of ``present`` are those of production. Otherwise they are the restored ones.
@@ -49,12 +51,14 @@ struct TableReturn {
 
     /// - Parameters:
     ///   - isNamed: whether the user has named the table, and not only its database.
+    ///   - hasIncident: whether the user has named the transaction that has deleted the rows.
     ///   - production: with all its foreign keys; nil if it cannot be asked.
     init(
         of restored: DefinedTable, isNamed: Bool, isCascaded: Bool, _ aftermath: Aftermath?, later: LaterChanges.Table?,
-        production: (session: MySQLSession, keys: [ServerForeignKey])?
+        hasIncident: Bool, production: (session: MySQLSession, keys: [ServerForeignKey])?
     ) throws(ToolError) {
         (self.restored, self.isCascaded, self.later) = (restored, isCascaded, later)
+        hasUnknownDeletes = hasIncident && later?.rows == nil && later?.hasDeletesByOthers != false
         let harms = aftermath?.harms(of: restored.name).map(\.kind) ?? []
         let lost = aftermath?.droppedColumns(of: restored.shape) ?? []
         // A user who may only write the copy cannot see the table.
@@ -156,16 +160,27 @@ extension TableReturn {
         key.map { "p.\(SQLText.identifier(presentNames[$0] ?? $0)) = r.\(SQLText.identifier($0))" }.joined(separator: " AND ")
     }
 
-    /// The condition that both rows are equal in some columns. Those that were lost or have another type now are left out.
+    /// The condition that both rows are equal in some columns. Those that were lost are left out.
     func sameValues(in names: [String]) -> String {
         let conditions = restored.shape.columns.compactMap { column -> String? in
-            guard names.contains(column.name), !lostColumns.contains(column.name), let name = presentNames[column.name],
-                let present, present.shape.type(of: name) == restored.shape.type(of: column.name),
-                column.kind != .bytes || present.shape.textOptions == restored.shape.textOptions
+            guard names.contains(column.name), !lostColumns.contains(column.name), let name = presentNames[column.name], let present
             else { return nil }
-            return column.isSame(as: name)
+            let types = [present.shape.type(of: name), restored.shape.type(of: column.name)]
+            let isText = types.contains { $0?.contains(/^(\w*char|\w*text|enum|set)\b/) == true }
+            guard types[0] != types[1] || isText && present.shape.textOptions != restored.shape.textOptions else {
+                return column.isSame(as: name)
+            }
+            let values = ["p.\(SQLText.identifier(name))", "r.\(column.quoted)"]
+            if isText { return values.map { "CAST(CONVERT(\($0) USING utf8mb4) AS BINARY)" }.joined(separator: " <=> ") }
+            return [.number, .float, .time].contains(column.kind) ? values.joined(separator: " <=> ") : column.isSame(as: name)
         }
         return conditions.isEmpty ? "TRUE" : conditions.joined(separator: " AND ")
+    }
+
+    /// The condition that two rows with the same key are the same row. It is false if all other columns are gone.
+    var isSameRow: String {
+        let others = restored.columns.filter { matchingKey?.contains($0) != true }
+        return !others.isEmpty && sameValues(in: others) == "TRUE" ? "FALSE" : sameValues(in: restored.columns)
     }
 
     /// The columns in which MySQL would truncate, round or replace a restored value, each with the definition that it needs.

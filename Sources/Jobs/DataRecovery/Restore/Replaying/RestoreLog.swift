@@ -118,7 +118,7 @@ struct RestoreLog {
         guard !tables.isEmpty, let end = try? await recoveryPoint(at: .end) else { return [:] }
         let empty = LaterChanges(of: tables, ignoresLetterCase: ignoresLetterCase, incident: incident)
         let changes = try? scan(end.goal.subtracting(point.goal), with: empty) { scan, fresh throws(ToolError) in
-            try scan.readRows(after: point.goal, into: &fresh)
+            try scan.read(after: point.goal, before: nil, into: &fresh)
         }
         return changes?.tables ?? [:]
     }
