@@ -248,7 +248,9 @@ private struct Audit: Sendable {
             CREATE TABLE child (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE);
             INSERT INTO child VALUES (7, 1), (8, 2)
             """
+        try await mysql.execute("SET GLOBAL binlog_row_metadata=FULL")
         let files = try await write("DELETE FROM t WHERE id=1", after: child)
+        try await mysql.execute("SET GLOBAL binlog_row_metadata=MINIMAL")
         expect(try await inspect(["--format", "sql", "--table", "fb.child"] + files, expecting: 1).errors, has: ["may have cascaded"])
         let folder = try TemporaryFolder()
         var scripts: [String] = []
@@ -317,7 +319,9 @@ private struct Audit: Sendable {
     func commentsSQL() async throws {
         try await server.begin(with: RepairedServer.items(2))
         let gtid = try await server.commit("UPDATE t SET price=0")
-        let script = try await Command.flashback(["--schema", server.url, "--gtid", gtid, server.url]).text
-        #expect(script.contains(try Regex("\n-- undone above: 2 rows of \(gtid) at 20[-\\d :]+ UTC\nCOMMIT;")), "\(script)")
+        for (options, next) in [([], ""), (["--plain"], "COMMIT;")] as [([String], String)] {
+            let script = try await Command.flashback(options + ["--schema", server.url, "--gtid", gtid, server.url]).text
+            #expect(script.contains(try Regex("\n-- undone above: 2 rows of \(gtid) at 20[-\\d :]+ UTC\n\(next)")), "\(script)")
+        }
     }
 }
