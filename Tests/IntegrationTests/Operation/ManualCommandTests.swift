@@ -48,11 +48,13 @@ extension IntegrationTests {
                 command: "binlog-inspect --verify --format summary --key-file archive.key file:///mnt/archive", prints: ["  shop.orders\n"]),
             Example(command: "binlog-inspect --schema mysql://reader@db1 binlog.000012", prints: ["+ id=1, user='ann'"]),
             Example(command: "CREATE USER reader IDENTIFIED BY '…';"),
-            Example(command: "GRANT SELECT, TRIGGER ON *.* TO reader;"),
+            Example(command: "GRANT SELECT, TRIGGER, REPLICATION SLAVE ON *.* TO reader;"),
             Example(
-                command: #"binlog-inspect --where "status='done' AND id IN (2, 3)" binlog.000012"#, prints: ["+ id=2, "], omits: ["id=4, "]),
+                command: #"binlog-inspect --table shop.orders --where "status='done' AND id IN (2, 3)" binlog.000012"#,
+                prints: ["+ id=2, "], omits: ["id=4, "]),
             Example(
-                command: "binlog-inspect --where 'created>=2026-01-05 13:05 AND (price>12.50 OR deleted_at IS NULL)' binlog.000012",
+                command:
+                    "binlog-inspect --table shop.orders --where 'created>=2026-01-05 13:05 AND (price>12.50 OR deleted_at IS NULL)' binlog.000012",
                 prints: ["- id=42, ", "+ id=2, "], omits: ["id=4, "]),
             Example(
                 command: "binlog-inspect --format summary --interval 1m binlog.000012 | grep '^[0-9]' | sort -nk2 | tail -1",
@@ -63,7 +65,7 @@ extension IntegrationTests {
                 prints: ["    row                 id=42\n", "'new' → 'paid'"]),
             Example(
                 command:
-                    "binlog-inspect --history shop.orders --changed status --format csv --redact user --schema mysql://reader@db1 kingbus-data",
+                    "binlog-inspect --history shop.orders --changed status --format csv --redact price --schema mysql://reader@db1 kingbus-data",
                 prints: [#","id=42","status","new","paid","#]),
             Example(
                 command: "binlog-inspect --type ddl --database shop --format transactions --since -90d kingbus-data",
