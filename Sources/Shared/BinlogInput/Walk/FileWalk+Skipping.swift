@@ -43,17 +43,15 @@ extension FileWalk {
     /// Moves past the plain transactions of a segment that a filter does not select, as far as they are in the reader's buffer. This is
     /// for parts without an index, and is several times as fast as reading event by event. Nothing is verified afterwards.
     ///
-    /// - Parameter matches: takes the transactions.
-    package mutating func skipPlainTransactions(notSelectedBy filter: TransactionFilter, _ matches: inout TransactionMatches)
-        throws(ToolError)
-    {
+    /// - Parameter skipped: gets each of these transactions.
+    mutating func skipPlainTransactions(notSelectedBy filter: TransactionFilter, skipped: (TransactionHead) -> Void) throws(ToolError) {
         guard isBehindEntry, !isInTransaction, !isUncommitted else { return }
         while true {
             if payloadLeft == 0 { guard reader.offset < nextMarkOffset, try enterWholeEntry() else { return } }
             guard let plain = plainTransactionAhead(maxBytes: Int(payloadLeft)), plain.byteCount <= payloadLeft, let head = head(of: plain),
                 !filter.wants(head)
             else { return }
-            matches.take(head, isSelected: false)
+            skipped(head)
             try finish(plain)
             payloadLeft -= UInt64(plain.byteCount)
             if payloadLeft == 0 { noteEntryEnd() }

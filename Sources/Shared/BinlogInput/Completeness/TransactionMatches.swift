@@ -165,3 +165,14 @@ package struct TransactionMatches {
         return "\(year)-\(padded(month))-\(padded(day))T\(padded(second / 3600)):\(padded(second / 60 % 60)):\(padded(second % 60))Z"
     }
 }
+
+extension FileWalk {
+    /// See ``skipPlainTransactions(notSelectedBy:skipped:)``.
+    ///
+    /// - Parameter matches: takes the transactions.
+    package mutating func skipPlainTransactions(notSelectedBy filter: TransactionFilter, _ matches: inout TransactionMatches)
+        throws(ToolError)
+    {
+        try skipPlainTransactions(notSelectedBy: filter) { matches.take($0, isSelected: false) }
+    }
+}
