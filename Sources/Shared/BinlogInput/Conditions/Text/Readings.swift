@@ -4,7 +4,8 @@ struct Readings: Sendable {
     /// For latin2, latin7 and cp1257, whose collations treat unrelated letters as equal.
     static let eastern: Readings = Readings([BaseLetters.otherTable, BaseLetters.easternTable])
     /// For utf8mb4_hu_0900_ai_ci and _as_cs, in which a doubled digraph equals its short spelling: `cscs` is `ccs`.
-    static let hungarian: Readings = Readings([BaseLetters.otherTable], digraphs: ["cs", "dz", "gy", "ly", "ny", "sz", "ty", "zs"])
+    /// `ds` is what remains of `dzs` without its `z`.
+    static let hungarian: Readings = Readings([BaseLetters.otherTable], digraphs: ["cs", "dz", "ds", "gy", "ly", "ny", "sz", "ty", "zs"])
     private static let replacementCharacter: UInt32 = 0xFFFD
 
     /// For each character, its letters in collations that differ from MySQL's default.
