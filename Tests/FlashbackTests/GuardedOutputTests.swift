@@ -53,6 +53,54 @@ import Testing
         #expect(verdict.warnings.isEmpty)
     }
 
+    @Test("binlog output is refused after a statement without row images for the same table", arguments: ["a", "b"])
+    func laterStatement(table: String) throws {
+        var script = BinlogScript.oneInsert
+        var undo = UndoEngine(output: .binlog)
+        undo.stopPosition = UInt64(script.bytes.count)
+        script.gtid()
+        script.query("UPDATE \(table) SET c=1")
+        let folder = try TemporaryFolder()
+        #expect(try undo.examine([folder.write(script.bytes)]).verdict.outcome == (table == "a" ? .irreversible : .reversible))
+    }
+
+    @Test("binlog output lets the server check the parent of a restored row only if later changes are kept", arguments: [true, false])
+    func parent(keepsLater: Bool) throws {
+        var script = BinlogScript()
+        Self.add(.deleteRows, [[1, 10, 5]], to: &script)
+        var undo = UndoEngine(output: .binlog)
+        if keepsLater { undo.stopPosition = UInt64(script.bytes.count) }
+        Self.add(.deleteRows, [[2, 20, 5]], to: &script)
+        let restored = try #require(ReadEvent.all(TemporaryFolder().undo(script, undo)).last { $0.header.type == .writeRows })
+        #expect(RowsEvent.Flags(rawValue: restored.rowFlags).contains(.noForeignKeyChecks) != keepsLater)
+    }
+
+    @Test("an UPDATE that has changed only the encoding of a JSON value gets no statement")
+    func sameDocument() throws {
+        var script = BinlogScript()
+        script.begin()
+        script.table(1, "t", [.tiny("id"), .json("j")])
+        let (empty, null, truth): ([UInt8], [UInt8], [UInt8]) = ([0, 0, 0, 0], [2, 0, 0, 0, 4, 0], [2, 0, 0, 0, 4, 1])
+        script.rows(.updateRows, 1, columnCount: 2, [[1] + empty, [1] + null, [2] + null, [2] + truth])
+        script.commit()
+        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        #expect(text.split(separator: "\n").filter { $0.hasPrefix("UPDATE") }.map { $0.contains("`id`<=>2") } == [true])
+    }
+
+    @Test("the flag of a logged cascade does not count as foreign_key_checks=0", arguments: [true, false])
+    func loggedCascade(isUnchecked: Bool) throws {
+        let flags: RowsEvent.Flags = [.showsCascades, .noForeignKeyChecks]
+        var script = BinlogScript()
+        script.begin()
+        script.table(1, "parent")
+        script.table(2, "child")
+        script.rows(.deleteRows, 2, isLast: false, flags: flags.rawValue, [[1]])
+        script.rows(.deleteRows, 1, flags: (isUnchecked ? flags : .showsCascades).rawValue, [[1]])
+        script.commit()
+        let (undo, folder) = (UndoEngine(output: .binlog), try TemporaryFolder())
+        #expect(try undo.summary(undo.examine([folder.write(script.bytes)]).plan).hasUncheckedRows == isUnchecked)
+    }
+
     @Test("binlog output is refused if a filter keeps a later change of the same row", arguments: [1, 2] as [UInt8])
     func filteredChange(id: UInt8) throws {
         var script = BinlogScript()

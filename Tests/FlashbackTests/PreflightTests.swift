@@ -345,7 +345,7 @@ import Testing
         script.table(1, "a")
         script.rows(.writeRows, 1, [[1]])
         script.commit()
-        var undo = UndoEngine(output: .binlog)
+        var undo = UndoEngine.plainSQL
         undo.transactions.included = try GTIDSet(parsing: Self.gtid + "2")
         func add(_ texts: [String]) throws -> [String] {
             for text in texts {

@@ -120,12 +120,17 @@ private struct ScriptBench {
         try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY e ENUM('a')", stop: "Data truncated")
         try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY id BIGINT, MODIFY s TEXT, MODIFY e ENUM('c','b')")
         try await undo(table, "DELETE FROM t", later: "ALTER TABLE t ENGINE=MyISAM", stop: "cannot roll back")
+        guard server.tested.isMySQL8 else { return }
+        let generated = "CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT, g INT AS (a+1)); INSERT INTO t (id, a, b) VALUES (1, 1, 1)"
+        try await undo(generated, "UPDATE t SET b=2")
+        try await undo(generated, "UPDATE t SET a=2; UPDATE t SET b=2", stop: "Nothing was changed. This table has generated columns")
     }
 
     func checksTriggers() async throws {
         let (items, trigger) = (Self.items, "CREATE TRIGGER sold BEFORE INSERT ON t FOR EACH ROW SET NEW.stock=0")
         try await undo(items, "DELETE FROM t", later: trigger, stop: "would fire again")
         try await undo(items, "UPDATE t SET price=0", later: trigger)
+        try await undo("\(items); \(trigger)", "UPDATE t SET price=0", options: server.tested.isMySQL57 ? [] : ["--schema", server.url])
         try await undo(items, "DELETE FROM t", later: trigger, options: ["--triggers", "fire"], rows: "1 10 0;2 20 0")
         let isMySQL = server.tested.isMySQL
         try await undo(items, "DELETE FROM t", later: trigger, as: "writer", stop: isMySQL ? "the TRIGGER privilege" : "would fire again")
@@ -143,11 +148,13 @@ private struct ScriptBench {
         try await undo(Self.family(""), "DELETE FROM c", later: "DELETE FROM t WHERE id=1", stop: "foreign key constraint fails")
         try await undo(
             "CREATE TABLE t (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES t (id))", "INSERT INTO t VALUES (1, 1), (2, 1)")
-        // On the others, flashback sees these cascades itself.
-        guard server.tested.isMySQL8 else { return }
+        try await undo(family, "UPDATE t SET n=0")
+        // On MySQL 5.7, the schema shows these cascades to flashback.
+        guard !server.tested.isMySQL57 else { return }
         let areLogged = server.tested.release?.logsCascades == true
         let newKey = "UPDATE t SET id=5 WHERE id=1"
-        try await undo(family, "DELETE FROM t WHERE id=1", stop: areLogged ? nil : "may have cascaded")
+        // MariaDB's binlog shows that a DELETE may have cascaded.
+        if server.tested.isMySQL { try await undo(family, "DELETE FROM t WHERE id=1", stop: areLogged ? nil : "may have cascaded") }
         try await undo(Self.family("ON UPDATE SET NULL"), newKey, stop: areLogged ? nil : "may have changed child rows")
         try await undo(family, newKey)
         try await undo(

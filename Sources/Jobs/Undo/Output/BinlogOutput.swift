@@ -39,6 +39,7 @@ struct BinlogOutput: SharedOutput, ~Copyable {
         self.file = file
         self.queue = queue
         reversal.foreignKeys.keepsLaterRows = keepsLaterRows
+        reversal.foreignKeys.checksParents = keepsLaterRows
     }
 
     // MARK: - Events

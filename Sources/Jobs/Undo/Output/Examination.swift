@@ -51,8 +51,8 @@ struct Examination: SharedOutput, ~Copyable {
             table = RowExamination(plan.plan, at: findings.place?.order ?? 0, serverVersion: serverVersion, rules)
         }
         guard try table?.examine(event, plan.event, findings) ?? true else { return }
-        try reversal.check(event, header, plan)
-        try surveyor?.record(event, header, plan)
+        let hasReadRows = try surveyor?.record(event, header, plan) ?? false
+        try reversal.check(event, header, plan, hasReadRows: hasReadRows)
     }
 
     mutating func endStatement() {}

@@ -9,35 +9,62 @@ final class GuardedTable {
     let hasExpressions: Bool
     /// Whether a column can have values for which ``needsLenientMode(_:)`` is true.
     let hasDelicateColumns: Bool
+    /// Whether there is a ``ForeignKeyGuards/Rule/keyUpdates``.
+    let hasKeyUpdates: Bool
+    /// See ``ForeignKeyGuards/Rule/childCheck``.
+    let childCheck: [UInt8]?
 
     private enum Comparison {
         /// The condition that finds the row has compared it exactly, or SQL cannot name it.
         case none
+        /// A label and the value are all that it needs.
         case plain
+        /// See ``UndoTable/hasSpecialCondition``.
+        case special
         case json
         /// A later ALTER TABLE may have moved the TIMESTAMP by an hour.
         case shiftedTime
     }
 
+    /// A column that an UPDATE may have to set.
+    private struct Assignment {
+        let column: Int
+        /// Its places in the row images; -1 if the after image does not have it.
+        let before: Int
+        let after: Int
+        let changesByItself: Bool
+        let isJSON: Bool
+        var isChanged = false
+    }
+
     private let keyComparisons: [Comparison]
+    private let delicateColumns: [Int]
     /// For a column that may have ON UPDATE CURRENT_TIMESTAMP: the variable that is true if it has. It is empty for other columns.
     private let stampVariables: [[UInt8]]
-    /// The beginning of an INSERT, and the ``UndoTable/insertPrefix`` that it was made from.
-    private var insertPrefix: (plain: [UInt8], guarded: [UInt8]) = ([], [])
-    /// The places in the after image of the values that the last update has changed.
-    @exclusivity(unchecked) private var changed: [Int] = []
+    /// The event for which the next two properties were made.
+    @exclusivity(unchecked) private var event: RowsEvent?
+    @exclusivity(unchecked) private var insertPrefix: [UInt8] = []
+    @exclusivity(unchecked) private var assignable: [Assignment] = []
+    /// What the statement for the last UPDATE sets.
+    @exclusivity(unchecked) private var assignments: [Assignment] = []
+    private var documents = ByteSink(capacity: 256)
 
     init(_ table: UndoTable, _ rules: [TableName: ForeignKeyGuards.Rule]) {
         let (map, name) = (table.map, TableName(table.map))
         let key = Set(map.primaryKey.map(\.column))
         self.table = table
         rule = rules[name] ?? ForeignKeyGuards.Rule()
+        hasKeyUpdates = rule.keyUpdates != nil
+        childCheck = rule.childCheck.map { Array($0.utf8) }
         hasExpressions = map.columns.contains { $0.isGenerated || $0.isHidden }
-        hasDelicateColumns = map.columns.contains { [.enumeration, .float, .json, .geometry].contains($0.type) }
+        delicateColumns = map.columns.indices.filter { [.enumeration, .float, .json, .geometry].contains(map.columns[$0].type) }
+        hasDelicateColumns = !delicateColumns.isEmpty
         keyComparisons = map.columns.enumerated().map { index, column in
             // MySQL 5.7 and 8.0 find no row if the condition on a binary key is repeated.
             guard table.isNamed[index], table.isText[index] || !key.contains(index) else { return .none }
-            return column.type == .json ? .json : column.isTimestamp && column.use.contains(.shifted) ? .shiftedTime : .plain
+            if column.type == .json { return .json }
+            if column.isTimestamp, column.use.contains(.shifted) { return .shiftedTime }
+            return table.hasSpecialCondition[index] ? .special : .plain
         }
         stampVariables = map.columns.enumerated().map { index, column in
             guard table.changesByItself[index], !key.contains(index), let columnName = column.name else { return [] }
@@ -47,9 +74,15 @@ final class GuardedTable {
 
     /// Must be called after ``UndoTable/prepare(for:)``.
     func prepare(for event: RowsEvent) {
-        guard event.action == .delete, insertPrefix.plain != table.insertPrefix else { return }
+        if self.event?.action == event.action, self.event?.hasSameColumns(as: event) == true { return }
+        self.event = event
         let head = table.insertPrefix.dropLast(table.filled.values.count + "VALUES (".utf8.count)
-        insertPrefix = (table.insertPrefix, head + Array("SELECT ".utf8) + table.filled.values)
+        insertPrefix = head + Array("SELECT ".utf8) + table.filled.values
+        assignable = table.isNamed.indices.filter { table.isNamed[$0] && table.beforeIndices[$0] >= 0 }.map { column in
+            Assignment(
+                column: column, before: table.beforeIndices[column], after: table.afterIndices[column],
+                changesByItself: table.changesByItself[column], isJSON: keyComparisons[column] == .json)
+        }
     }
 
     /// The value of foreign_key_checks for undoing an event; nil to leave it to ``ForeignKeyChecks``.
@@ -57,20 +90,50 @@ final class GuardedTable {
         event.action == .insert ? rule.ofInserts : event.action == .delete ? rule.ofDeletes : rule.ofUpdates
     }
 
+    /// Finds what the statement for a row must set.
+    ///
+    /// - Returns: Whether the row needs a statement. One that changes no byte would count as a conflict.
+    @inline(__always)
+    func findChanges(_ row: borrowing RowReader, _ writer: inout ValueWriter) -> Bool {
+        guard row.event.hasBefore, row.event.hasAfter else { return true }
+        assignments.removeAll(keepingCapacity: true)
+        var hasChange = false
+        for var assignment in assignable {
+            assignment.isChanged = assignment.after >= 0 && !row.after(assignment.after).isSame(as: row.before(assignment.before))
+            guard assignment.isChanged || assignment.changesByItself else { continue }
+            assignments.append(assignment)
+            if assignment.isChanged, !assignment.isJSON { hasChange = true }
+        }
+        if hasChange { return true }
+        for assignment in assignments where assignment.isChanged && !isSameDocument(assignment, of: row, &writer) { return true }
+        return false
+    }
+
+    /// Whether two JSON values differ only in their encoding, as an empty value and `null` do.
+    private func isSameDocument(_ assignment: Assignment, of row: borrowing RowReader, _ writer: inout ValueWriter) -> Bool {
+        defer { documents.removeAll(keeping: 4096) }
+        writer.write(row.before(assignment.before), as: .sql, into: &documents)
+        let middle = documents.count
+        writer.write(row.after(assignment.after), as: .sql, into: &documents)
+        let texts = documents.unsafeBytes
+        return texts.count == 2 * middle && texts[..<middle].elementsEqual(texts[middle...])
+            && (try? row.after(assignment.after).isExactInSQL()) == true
+    }
+
     /// Appends the statement that undoes a row's change, up to the part that ``StatementChain/endWrite(isInsert:in:)`` adds.
     ///
-    /// - Precondition: The row ``SQLOutput/needsStatement(_:_:)``.
+    /// - Precondition: ``findChanges(_:_:)`` has just returned true for the row.
     /// - Parameter newKey: See ``SQLOutput/write(_:_:newKey:_:into:)``.
     func write(_ row: borrowing RowReader, newKey: Int?, _ writer: inout ValueWriter, into sink: inout ByteSink) {
         switch row.event.action {
         case .delete:
-            sink.append(contentsOf: insertPrefix.guarded)
+            sink.append(contentsOf: insertPrefix)
             SQLOutput.writeValues(row, table, newKey: newKey, &writer, into: &sink)
         case .insert:
             sink.append(contentsOf: table.deleteHead)
             SQLOutput.writeCondition(row, table, &writer, into: &sink)
             guard table.isFoundByKey else { return }
-            for index in 0..<row.afterCount { compare(row.after(index), of: row, isUpdate: false, &writer, into: &sink) }
+            for index in 0..<row.afterCount { compare(row.after(index), of: row, mayBeStamp: false, &writer, into: &sink) }
         case .update, .partialUpdate:
             writeUpdate(row, &writer, into: &sink)
         }
@@ -78,49 +141,52 @@ final class GuardedTable {
 
     private func writeUpdate(_ row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) {
         sink.append(contentsOf: table.updatePrefix)
-        changed.removeAll(keepingCapacity: true)
+        let isFoundByKey = table.isFoundByKey
         var isFirst = true
-        for index in 0..<row.beforeCount {
-            let value = row.before(index)
-            let column = value.columnIndex
-            guard table.isNamed[column] else { continue }
-            let after = table.afterIndices[column]
-            let isChanged = after >= 0 && !row.after(after).isSame(as: value)
-            guard isChanged || table.changesByItself[column] else { continue }
+        for assignment in assignments {
+            let column = assignment.column
             table.assignments.append(column, isFirst: exchange(&isFirst, with: false), to: &sink)
-            guard isChanged else {
+            guard assignment.isChanged else {
                 // `c`=`c` stops ON UPDATE CURRENT_TIMESTAMP.
                 sink.append(contentsOf: table.names[column])
                 continue
             }
-            changed.append(after)
-            guard table.isFoundByKey, !stampVariables[column].isEmpty else {
-                writer.write(value, as: .sql, into: &sink)
+            guard isFoundByKey, mayBeStamp(assignment) else {
+                writer.write(row.before(assignment.before), as: .sql, into: &sink)
                 continue
             }
             // A later change of another column has its own time, which is kept with it.
             sink.append("IF(")
-            appendEquality(row.after(after), of: row, &writer, into: &sink)
+            appendEquality(row.after(assignment.after), of: row, &writer, into: &sink)
             sink.append(",")
-            writer.write(value, as: .sql, into: &sink)
+            writer.write(row.before(assignment.before), as: .sql, into: &sink)
             sink.append(",")
             sink.append(contentsOf: table.names[column])
             sink.append(")")
         }
         sink.append(" WHERE ")
         SQLOutput.writeCondition(row, table, &writer, into: &sink)
-        guard table.isFoundByKey else { return }
-        for index in changed { compare(row.after(index), of: row, isUpdate: true, &writer, into: &sink) }
+        guard isFoundByKey else { return }
+        for assignment in assignments where assignment.isChanged {
+            compare(row.after(assignment.after), of: row, mayBeStamp: mayBeStamp(assignment), &writer, into: &sink)
+        }
     }
+
+    @inline(__always)
+    private func mayBeStamp(_ assignment: Assignment) -> Bool { assignment.changesByItself && !stampVariables[assignment.column].isEmpty }
 
     /// Appends ` AND ` and the condition that a row which was found by its key has a value of the after image.
     @inline(__always)
     private func compare(
-        _ value: borrowing RowValue, of row: borrowing RowReader, isUpdate: Bool, _ writer: inout ValueWriter, into sink: inout ByteSink
+        _ value: borrowing RowValue, of row: borrowing RowReader, mayBeStamp: Bool, _ writer: inout ValueWriter, into sink: inout ByteSink
     ) {
         let column = value.columnIndex
-        guard keyComparisons[column] != .none else { return }
-        let mayBeStamp = isUpdate && !stampVariables[column].isEmpty
+        let comparison = keyComparisons[column]
+        guard comparison != .none else { return }
+        if comparison == .plain, !mayBeStamp {
+            table.comparedLabels.append(column, isFirst: false, to: &sink)
+            return writer.write(value, as: .sql, into: &sink)
+        }
         sink.append(mayBeStamp ? " AND (" : " AND ")
         appendEquality(value, of: row, &writer, into: &sink)
         guard mayBeStamp else { return }
@@ -162,8 +228,8 @@ final class GuardedTable {
 
     /// Whether the statement writes a value that a column can have, but that strict mode refuses.
     func needsLenientMode(_ row: borrowing RowReader) -> Bool {
-        for index in 0..<row.beforeCount {
-            let value = row.before(index)
+        for column in delicateColumns where table.beforeIndices[column] >= 0 {
+            let value = row.before(table.beforeIndices[column])
             let isDelicate =
                 switch value.kind {
                 case _ where value.isNull: false

@@ -44,6 +44,8 @@ struct SQLOutput: SharedOutput, ~Copyable {
     private var writer = ValueWriter()
     private var eventStatements = ByteSink(capacity: eventStatementsBytes)
     private static let eventStatementsBytes = 256 << 10
+    /// The condition that finds the rows whose child rows are to be checked.
+    private var parents = ByteSink(capacity: 4096)
     private var rowEnds: [Int] = []
     private let rows = BackwardRows()
     private var tables = UndoTableCache(comparesAll: false)
@@ -82,7 +84,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
     mutating func begin(_ number: Int) { destination.number = number }
 
     mutating func enter(_ format: FileFormat) {
-        foreignKeys.isMariaDB = format.isMariaDB
+        foreignKeys.isMariaDB = format.isMariaDB && guarded == nil
         tables.removeAll()
     }
 
@@ -146,13 +148,13 @@ struct SQLOutput: SharedOutput, ~Copyable {
         let table = tables.table(plan)
         let guarded = guarded?.table(table, for: plan.event)
         var checks = guarded?.foreignKeyChecks(for: plan.event) ?? (foreignKeys.areMade(for: plan.event) ? .on : .off)
-        if plan.event.action.kind == .update, let guarded, let keyUpdates = guarded.rule.keyUpdates {
-            eventStatements.removeAll()
+        if let guarded, guarded.hasKeyUpdates, plan.event.action.kind == .update, let keyUpdates = guarded.rule.keyUpdates {
+            parents.removeAll()
             var rows = try RowReader(event, event: plan.event, plan: plan.plan)
             while try rows.next() { if guarded.changesKey(rows) { appendParent(rows, table) } }
-            if eventStatements.count > 0 {
-                let parents = eventStatements.bytes.array
-                session.checkLater(keyUpdates.orphanCheck, of: parents, in: &sink)
+            if parents.count > 0 {
+                let condition = parents.bytes.array
+                session.checkLater(keyUpdates.orphanCheck, of: condition, in: &sink)
                 checks = keyUpdates.checks
             }
         }
@@ -160,52 +162,60 @@ struct SQLOutput: SharedOutput, ~Copyable {
         let newKey = givesNewKeys ? UndoTable.integerKey(of: table.map) : nil
         if table.zoned == nil { session.setTimeZoneToUTC(in: &sink) }
         session.setSQLMode(isStrict: guarded?.hasExpressions == false, hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
-        var childCheck = plan.event.action == .insert ? guarded?.rule.childCheck : nil
-        if event.byteCount <= Self.maxJointlyCheckedBytes, let variable = childCheck {
-            eventStatements.removeAll()
-            var rows = try RowReader(event, event: plan.event, plan: plan.plan)
-            while try rows.next() { appendParent(rows, table) }
-            session.checkChildren(variable, of: eventStatements.unsafeBytes, in: &sink)
-            childCheck = nil
-        }
-        if table.zoned == nil, childCheck == nil, event.byteCount <= Self.maxBufferedEventBytes,
-            try undoBuffered(event, plan, table, guarded, newKey: newKey)
+        let childCheck = plan.event.action == .insert ? guarded?.childCheck : nil
+        if table.zoned == nil, event.byteCount <= (childCheck == nil ? Self.maxBufferedEventBytes : Self.maxJointlyCheckedBytes),
+            try undoBuffered(event, plan, table, guarded, newKey: newKey, childCheck: childCheck)
         {
             return
         }
-        try rows.forEach(of: event, plan) { row in undo(row, table, guarded, newKey: newKey, childCheck: childCheck) }
+        let isCheckedJointly = event.byteCount <= Self.maxJointlyCheckedBytes
+        if let childCheck, isCheckedJointly {
+            parents.removeAll()
+            var rows = try RowReader(event, event: plan.event, plan: plan.plan)
+            while try rows.next() { appendParent(rows, table) }
+            session.checkChildren(childCheck, of: parents.unsafeBytes, in: &sink)
+        }
+        try rows.forEach(of: event, plan) { row in
+            undo(row, table, guarded, newKey: newKey, childCheck: isCheckedJointly ? nil : childCheck)
+        }
     }
 
-    /// Adds the condition that finds a row to those in ``eventStatements``.
+    /// Adds the condition that finds a row to those in ``parents``.
     private mutating func appendParent(_ row: borrowing RowReader, _ table: UndoTable) {
-        if eventStatements.count > 0 { eventStatements.append(" OR ") }
-        Self.writeCondition(row, table, &writer, into: &eventStatements)
+        if parents.count > 0 { parents.append(" OR ") }
+        Self.writeCondition(row, table, &writer, into: &parents)
     }
 
     /// Writes the statements of an event in the order of its rows, and then reverses them.
     ///
+    /// - Parameter childCheck: See ``GuardedTable/childCheck``.
     /// - Returns: False if a row needs a setting of its own. Nothing was written then.
     private mutating func undoBuffered(
-        _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, _ guarded: GuardedTable?, newKey: Int?
+        _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, _ guarded: GuardedTable?, newKey: Int?,
+        childCheck: [UInt8]?
     ) throws(CodecError) -> Bool {
         eventStatements.removeAll()
+        parents.removeAll()
         if !rowEnds.isEmpty { rowEnds.removeAll(keepingCapacity: true) }
         var rows = try RowReader(event, event: plan.event, plan: plan.plan)
         while try rows.next() {
             if let guarded {
                 if guarded.hasDelicateColumns, guarded.needsLenientMode(rows) { return false }
-                if Self.needsStatement(rows, table) { guarded.write(rows, newKey: newKey, &writer, into: &eventStatements) }
+                if childCheck != nil { appendParent(rows, table) }
+                if guarded.findChanges(rows, &writer) { guarded.write(rows, newKey: newKey, &writer, into: &eventStatements) }
             } else {
                 Self.write(rows, table, newKey: newKey, &writer, into: &eventStatements)
             }
             rowEnds.append(eventStatements.count)
         }
         rowCount += UInt64(rowEnds.count)
+        if let childCheck { session.checkChildren(childCheck, of: parents.unsafeBytes, in: &sink) }
+        let isInsert = plan.event.action == .delete
         for index in rowEnds.indices.reversed() {
             let start = index == 0 ? 0 : rowEnds[index - 1]
             guard start < rowEnds[index] else { continue }
             sink.append(UnsafeRawBufferPointer(rebasing: eventStatements.unsafeBytes[start..<rowEnds[index]]).bytes)
-            session.endWrite(isInsert: plan.event.action == .delete, in: &sink)
+            session.endWrite(isInsert: isInsert, in: &sink)
         }
         eventStatements.removeAll(keeping: Self.bufferBytes)
         return true
@@ -213,11 +223,15 @@ struct SQLOutput: SharedOutput, ~Copyable {
 
     /// Writes a row directly to the output, with the statements that it needs before and after it.
     ///
-    /// - Parameter childCheck: See ``ForeignKeyGuards/Rule/childCheck``; nil if the row needs no query of its own.
-    private mutating func undo(_ row: borrowing RowReader, _ table: UndoTable, _ guarded: GuardedTable?, newKey: Int?, childCheck: String?)
+    /// - Parameter childCheck: See ``GuardedTable/childCheck``; nil if the row needs no query of its own.
+    private mutating func undo(_ row: borrowing RowReader, _ table: UndoTable, _ guarded: GuardedTable?, newKey: Int?, childCheck: [UInt8]?)
     {
         rowCount += 1
-        guard Self.needsStatement(row, table) else { return }
+        if let guarded {
+            guard guarded.findChanges(row, &writer) else { return }
+        } else {
+            guard Self.needsStatement(row, table) else { return }
+        }
         if let guarded, guarded.hasDelicateColumns, !guarded.hasExpressions {
             session.setSQLMode(isStrict: !guarded.needsLenientMode(row), hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
         }
@@ -229,9 +243,9 @@ struct SQLOutput: SharedOutput, ~Copyable {
             moveCheck()
         }
         if let childCheck {
+            parents.removeAll(keeping: Self.bufferBytes)
             appendParent(row, table)
-            session.checkChildren(childCheck, of: eventStatements.unsafeBytes, in: &sink)
-            eventStatements.removeAll()
+            session.checkChildren(childCheck, of: parents.unsafeBytes, in: &sink)
         }
         if let guarded {
             guarded.write(row, newKey: newKey, &writer, into: &sink)

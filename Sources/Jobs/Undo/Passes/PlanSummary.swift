@@ -16,6 +16,8 @@ final class PlanSummary {
     fileprivate(set) var updatedColumns: [TableName: Set<String>] = [:]
     /// Whether some rows were changed with `foreign_key_checks=0`.
     fileprivate(set) var hasUncheckedRows = false
+    /// Whether there are such rows, or rows that a foreign key has changed.
+    fileprivate(set) var hasUncheckedOrCascadedRows: Bool = false
     /// The number of statements with rows that are to be undone. One statement changes a row only once.
     fileprivate(set) var statementCount: UInt64 = 0
     /// The numbers of the small transactions that are undone whole; the last transaction has 1.
@@ -91,7 +93,8 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
         isUnnamed = true
         if isNewStatement { summary.statementCount += 1 }
         isNewStatement = false
-        if plan.event.flags.contains(.noForeignKeyChecks) { summary.hasUncheckedRows = true }
+        if plan.event.wasUnchecked { summary.hasUncheckedRows = true }
+        if plan.event.flags.contains(.noForeignKeyChecks) { summary.hasUncheckedOrCascadedRows = true }
         let earlierCount = summary.rowCount
         var rows = try RowReader(event, event: plan.event, plan: plan.plan)
         let map = plan.plan.table

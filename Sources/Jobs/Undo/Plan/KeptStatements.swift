@@ -9,6 +9,8 @@ struct KeptStatements {
     private var other: String?
     /// What was reported as assumed about statements that the filters leave out: see ``StatementReach``.
     var assumptions: Set<String> = []
+    /// Whether one of them has caused a refusal.
+    var isRefused: Bool = false
 
     /// Whether the next one is reported with its text.
     func hasRoom(isRelated: Bool) -> Bool { isRelated ? related.count < Self.maxShown : other == nil }

@@ -55,11 +55,12 @@ extension Planner {
             return block(at: offset, input, "rows of table id \(id), whose TABLE_MAP is missing")
         }
         guard !table.isOfRuns else { return takeRun(header, head, checksum) }
-        if isMariaDB {
-            let mayCascade = tables.mayCascade || hidesCascades(type, head, layout)
-            tables.change(id, mayCascade: mayCascade)
-        }
         let isSelected = table.isWanted && RowsEvent.action(of: type).map { options.rows.wants(ChangeKind($0)) } ?? false
+        if isMariaDB {
+            // MariaDB maps the children at each UPDATE of a parent. Guarded SQL asks the server which columns they refer to.
+            let isLeftToGuards = isSelected && !transaction.isKept && RowsEvent.action(of: type) == .update && options.isGuarded
+            tables.change(id, mayCascade: tables.mayCascade || !isLeftToGuards && hidesCascades(type, head, layout))
+        }
         guard table.isWanted, !transaction.isKept else {
             return noteKept(table, header, head, layout, at: offset, input, isSelected: isSelected)
         }

@@ -45,8 +45,8 @@ extension Planner {
         // If the table does not exist any more, the statements that removed it are judged.
         case .former(nil): return nil
         case .same(let description), .former(let description?):
-            // On a target, the statements that would fire a trigger are avoided.
-            guard let triggers = options.mode.isRewind || options.firesTriggers ? [] : description.triggers else {
+            // On a target, the statements that would fire a trigger are avoided. Guarded SQL asks the server which triggers it would fire.
+            guard let triggers = options.mode.isRewind || options.firesTriggers || options.isGuarded ? [] : description.triggers else {
                 return Obstacle(
                     reason: "the account for \(schema.source) cannot see whether \(name) has triggers; grant TRIGGER", needsSchema: true,
                     table: TableName(table.map))

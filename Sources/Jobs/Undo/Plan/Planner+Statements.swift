@@ -80,8 +80,20 @@ extension Planner {
         guard isRelated || kind == .statement else { return }
         if !options.mustBeTail, Self.leavesRows(query, changed) { return }
         if kind == .statement { plan.keepsLaterRows = true }
+        if kind == .statement, isRelated, case .named = changed, options.writesBinlog, !options.mustBeTail, !query.isChecksum {
+            return refuseOverwriting(query, at: offset, input)
+        }
         let isReported = options.mustBeTail || keptStatements.hasRoom(isRelated: isRelated)
         keep(isReported ? query.excerpt : nil, isRelated: isRelated, at: offset, input)
+    }
+
+    /// Refuses binlog output after a kept statement that has changed unknown rows of an undone table.
+    private mutating func refuseOverwriting(_ query: borrowing QueryEvent, at offset: UInt64, _ input: PlannedInput) {
+        guard !exchange(&keptStatements.isRefused, with: true) else { return }
+        let reason = "binlog output may overwrite the changes of this later statement, which has no row images: \(query.excerpt)"
+        verdict.add(
+            Verdict.Blocker(
+                gtid: transaction.name, file: input.path, position: offset, obstacle: Obstacle(reason: reason, isOfLaterChange: true)))
     }
 
     /// For a repair: today's names of the undone tables that are not in ``Plan/laterStatements`` yet.

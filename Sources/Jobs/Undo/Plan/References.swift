@@ -61,6 +61,12 @@ extension TableMapEvent {
 }
 
 extension RowsEvent {
+    /// Whether the session had foreign_key_checks=0. The events of logged cascades have that flag, too, but never end their statement.
+    var wasUnchecked: Bool {
+        let mayBeCascade = action != .insert && flags.contains(.showsCascades) && !flags.contains(.statementEnd)
+        return flags.contains(.noForeignKeyChecks) && !mayBeCascade
+    }
+
     /// Whether foreign keys may have changed other rows without row events; for an INSERT, whether its undo may do so.
     func mayCascade(isMariaDB: Bool) -> Bool {
         !flags.contains(.noForeignKeyChecks) && (action == .insert || isMariaDB || !flags.contains(.showsCascades))

@@ -11,10 +11,15 @@ struct ScriptSurvey {
         var kinds: Set<RowsEvent.Action> = []
         /// The kinds that were made with foreign_key_checks=0.
         var uncheckedKinds: Set<RowsEvent.Action> = []
-        /// The columns that UPDATEs have changed. They are collected only if a foreign key may refer to the table.
+        /// The columns that UPDATEs have changed.
         var changedColumns: Set<String> = []
         /// Whether the binlog may have UPDATEs of it together with their cascades.
         var hasLoggedCascades = false
+
+        /// Whether a statement gives a column a value.
+        func assigns(_ column: TableMapEvent.Column) -> Bool {
+            kinds.contains(.delete) || kinds.contains(.update) && (column.mayBeStamp || column.name.map(changedColumns.contains) == true)
+        }
 
         mutating func formUnion(_ other: Table) {
             columns.formUnion(other.columns)
@@ -36,4 +41,9 @@ struct ScriptSurvey {
         for (name, table) in other.tables { tables[name, default: Table()].formUnion(table) }
         lacksNames = lacksNames || other.lacksNames
     }
+}
+
+extension TableMapEvent.Column {
+    /// Whether its type allows ON UPDATE CURRENT_TIMESTAMP. Each UPDATE of rollback SQL sets such a column.
+    var mayBeStamp: Bool { isTimestamp || [.dateTime, .dateTime2].contains(type) }
 }

@@ -57,11 +57,14 @@ struct RowsReversal: ~Copyable {
 
     /// Checks the rows like ``append(_:_:_:layout:checksum:into:)``, but writes nothing.
     ///
+    /// - Parameter hasReadRows: Whether the caller has read all rows, so that they fit their table.
     /// - Throws: ``CodecError`` if that would throw.
-    mutating func check(_ bytes: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
+    mutating func check(_ bytes: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan), hasReadRows: Bool)
+        throws(CodecError)
+    {
         _ = try Self.reversed(header.type)
         let isToBeCompleted = Self.isToBeCompleted(plan.event)
-        if !isToBeCompleted, plan.plan.splitOnlyRow(bytes.extracting(plan.event.rows), plan.event.action) != nil { return }
+        if !isToBeCompleted, hasReadRows || plan.plan.splitOnlyRow(bytes.extracting(plan.event.rows), plan.event.action) != nil { return }
         var rows = try RowReader(bytes, event: plan.event, plan: plan.plan)
         if isToBeCompleted {
             while try rows.next() {
@@ -196,8 +199,10 @@ extension EventHeader {
 struct ForeignKeyChecks {
     /// See ``Plan/keepsLaterRows``.
     var keepsLaterRows = false
-    /// Whether MariaDB wrote the rows. Statements with changes by foreign keys are then not undone.
+    /// Whether MariaDB wrote the rows, and statements with changes by foreign keys are therefore not undone.
     var isMariaDB = false
+    /// Whether the server must check that a row which is inserted again has its parent.
+    var checksParents: Bool = false
 
     /// Whether foreign keys must be checked to undo the rows of an event.
     ///
@@ -208,7 +213,8 @@ struct ForeignKeyChecks {
     func areMade(for event: RowsEvent) -> Bool {
         guard !event.flags.contains(.noForeignKeyChecks) else { return false }
         if event.action == .insert { return keepsLaterRows }
-        return !isMariaDB && event.hasBefore && event.hasAfter && !event.flags.contains(.showsCascades)
+        if event.action == .delete { return checksParents }
+        return !isMariaDB && !event.flags.contains(.showsCascades)
     }
 }
 

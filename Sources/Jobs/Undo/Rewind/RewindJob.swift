@@ -117,7 +117,7 @@ final class RewindJob: PlannedJob {
             throw RewindRefusal(.privilege, statement)
         }
         var tables = try TargetTables(summary, on: target, changes: true)
-        tables.guardsForeignKeys = plan.keepsLaterRows && !summary.hasUncheckedRows
+        tables.guardsForeignKeys = plan.keepsLaterRows && !summary.hasUncheckedOrCascadedRows
         if let obstacle = tables.obstacles.first { throw RewindRefusal(.data, obstacle.reason) }
         if tables.hasRowEvents, let statement = grants.statementToApplyRowEvents(on: target) {
             throw RewindRefusal(.privilege, statement)

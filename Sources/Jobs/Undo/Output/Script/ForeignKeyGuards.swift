@@ -34,7 +34,7 @@ struct ForeignKeyGuards: Sendable {
     private(set) var assignments: [String] = []
 
     /// Stands for the condition on the parent rows in ``Rule/childCheck``. No name has this character.
-    static let placeholder = "_utf8mb4 x'00'"
+    static let placeholder: StaticString = "_utf8mb4 x'00'"
 
     private static let constraints = "information_schema.REFERENTIAL_CONSTRAINTS"
     private static let childName = "CONSTRAINT_SCHEMA,'.',TABLE_NAME"

@@ -100,15 +100,15 @@ struct ScriptGuards: Sendable {
 
     /// The rest of a query for generated columns that the script takes for ordinary ones; nil if it writes no values.
     private func generatedColumns(of name: TableName, _ table: ScriptSurvey.Table) -> String? {
-        let names = Set(table.columns.filter { !$0.isGenerated }.compactMap(\.name)).sorted().map(Self.literal)
-        guard table.kinds != [.insert], !names.isEmpty else { return nil }
+        let names = Set(table.columns.filter { !$0.isGenerated && table.assigns($0) }.compactMap(\.name)).sorted().map(Self.literal)
+        guard !names.isEmpty else { return nil }
         return "information_schema.COLUMNS WHERE \(Self.condition(name)) AND EXTRA REGEXP 'VIRTUAL|STORED|PERSISTENT'"
             + " AND COLUMN_NAME IN (\(names.joined(separator: ",")))"
     }
 
     private func stamps(of name: TableName, _ table: ScriptSurvey.Table) -> [String] {
         guard table.kinds.contains(.update) else { return [] }
-        let times = table.columns.filter { $0.isTimestamp || [.dateTime, .dateTime2].contains($0.type) }
+        let times = table.columns.filter(\.mayBeStamp)
         return Set(times.compactMap(\.name)).sorted().map { column in
             "\(ScriptVariable.isStamp(column, of: name))=EXISTS(SELECT 1 FROM information_schema.COLUMNS\n"
                 + "  WHERE \(Self.condition(name)) AND COLUMN_NAME=\(Self.literal(column)) AND EXTRA LIKE '%on update%')"
@@ -124,8 +124,7 @@ struct ScriptGuards: Sendable {
                 "This table cannot roll back after a conflict. Check its rows with flashback --verify, then use --plain: \(name.quoted)"),
         ]
         if !firesTriggers { guards += Self.triggers(of: name, table.kinds) }
-        // The server reports this itself for an UPDATE, which writes only changed columns.
-        if table.kinds.contains(.delete), let rows = generatedColumns(of: name, table) {
+        if let rows = generatedColumns(of: name, table) {
             guards.append(
                 Guard(
                     if: "VERSION() NOT LIKE '%MariaDB%' AND EXISTS(SELECT 1 FROM \(rows))",

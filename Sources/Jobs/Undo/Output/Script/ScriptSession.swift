@@ -12,7 +12,7 @@ struct ScriptSession {
     /// Whether the SQL mode has NO_BACKSLASH_ESCAPES: a backslash in quotes is an ordinary character.
     private var hasPlainBackslashes = false
     /// See ``checkLater(_:of:in:)``.
-    private var laterChecks: [(variable: String, rows: [UInt8])] = []
+    private var laterChecks: [(variable: [UInt8], rows: [UInt8])] = []
 
     /// The state after the beginning of a script.
     init(isGuarded: Bool, writers: WriterZone) {
@@ -83,7 +83,8 @@ struct ScriptSession {
 
     /// Like ``checkChildren(_:of:in:)``, but before the next such call for the table, or before the commit. A binlog has the cascaded changes
     /// of child rows just before the change of their parent, so they are undone by then.
-    mutating func checkLater(_ variable: String, of rows: [UInt8], in sink: inout ByteSink) {
+    mutating func checkLater(_ name: String, of rows: [UInt8], in sink: inout ByteSink) {
+        let variable = Array(name.utf8)
         if let index = laterChecks.firstIndex(where: { $0.variable == variable }) {
             laterChecks.remove(at: index).rows.withUnsafeBytes { checkChildren(variable, of: $0, in: &sink) }
         }
@@ -95,12 +96,12 @@ struct ScriptSession {
     /// - Parameters:
     ///   - variable: See ``ForeignKeyGuards/Rule/childCheck``.
     ///   - rows: The condition that finds the rows.
-    mutating func checkChildren(_ variable: String, of rows: UnsafeRawBufferPointer, in sink: inout ByteSink) {
+    mutating func checkChildren(_ variable: [UInt8], of rows: UnsafeRawBufferPointer, in sink: inout ByteSink) {
         chain.beginSetting(in: &sink)
         sink.append("@kingbus_sql=REPLACE(")
-        sink.append(utf8: variable)
+        sink.append(contentsOf: variable)
         sink.append(",")
-        sink.append(utf8: ForeignKeyGuards.placeholder)
+        sink.append(ForeignKeyGuards.placeholder)
         sink.append(",")
         sink.append(sqlText: rows)
         // A PREPARE that fails removes the earlier statement of that name, so the EXECUTE fails, too.

@@ -32,7 +32,8 @@ struct Surveyor {
     /// Returns the survey of the events since the last call.
     mutating func removeSurvey() -> ScriptSurvey { exchange(&survey, with: ScriptSurvey()) }
 
-    mutating func record(_ bytes: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
+    /// - Returns: Whether all rows were read.
+    mutating func record(_ bytes: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) -> Bool {
         let table = find(plan.plan)
         let (action, flags) = (plan.event.action.kind, plan.event.flags)
         let mayBeParent = table.hasReferencedFlag || header.serverID != flaggingServerID
@@ -40,21 +41,24 @@ struct Surveyor {
             table.heads.append((action, flags, mayBeParent))
             record(plan.event, of: plan.plan.table, mayBeParent: mayBeParent)
         }
-        guard action == .update, mayBeParent else { return }
+        guard action == .update else { return false }
         var rows = try RowReader(bytes, event: plan.event, plan: plan.plan)
+        var isChanged = exchange(&table.isChanged, with: [])
+        defer { table.isChanged = isChanged }
         while try rows.next() {
             for index in 0..<rows.afterCount {
                 let value = rows.after(index)
                 let column = value.columnIndex
-                guard !table.isChanged[column] else { continue }
+                guard !isChanged[column] else { continue }
                 let before = rows.beforeCount == rows.afterCount ? index : rows.beforeIndex(of: column)
                 if let before, rows.before(before).isSame(as: value) { continue }
-                table.isChanged[column] = true
+                isChanged[column] = true
                 if let name = plan.plan.table.columns[column].name {
                     survey.tables[table.name, default: .init()].changedColumns.insert(name)
                 }
             }
         }
+        return true
     }
 
     private mutating func find(_ plan: RowPlan) -> Seen {
@@ -75,9 +79,7 @@ struct Surveyor {
         }
         table.keyColumns = Set(map.primaryKey.compactMap { map.columns[$0.column].name })
         table.kinds = [event.action.kind]
-        // The events of logged cascades have this flag, too. But the change that has caused them ends their statement.
-        let mayBeCascade = event.action != .insert && event.flags.contains(.showsCascades) && !event.flags.contains(.statementEnd)
-        if event.flags.contains(.noForeignKeyChecks), !mayBeCascade { table.uncheckedKinds = table.kinds }
+        if event.wasUnchecked { table.uncheckedKinds = table.kinds }
         table.hasLoggedCascades =
             event.action.kind == .update && mayBeParent && flaggingServerID != nil && event.flags.contains(.showsCascades)
         survey.tables[TableName(map), default: ScriptSurvey.Table()].formUnion(table)
@@ -102,6 +104,6 @@ struct SurveyOutput: ReversedOutput {
     func finish() { deliver(surveyor.survey) }
 
     mutating func undo(_ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
-        try surveyor.record(event, header, plan)
+        _ = try surveyor.record(event, header, plan)
     }
 }

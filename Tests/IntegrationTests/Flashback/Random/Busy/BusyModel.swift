@@ -57,7 +57,7 @@ struct BusyModel {
     /// Whether children may have changed without a trace in the binlog.
     private func mayHaveCascaded(for form: BusyForm) -> Bool {
         // MariaDB maps the children at each UPDATE of a parent. Only a schema shows which columns they refer to.
-        if test.server == .mariadb, form != .repair, !test.hasSchema, test.foreignKey?.onUpdate ?? .restrict != .restrict,
+        if test.server == .mariadb, form == .binlog, !test.hasSchema, test.foreignKey?.onUpdate ?? .restrict != .restrict,
             mistakes.contains(where: { $0.row.table == .parent && $0.event == .update })
         {
             return true
