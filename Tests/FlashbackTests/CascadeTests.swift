@@ -173,7 +173,8 @@ import Testing
     func droppedTables() throws {
         let dropped = Incident(referenced: .yes, after: ["DROP TABLE d"])
         #expect(try dropped.outcome(schema: [Self.parent]) == .irreversible)
-        #expect(try dropped.outcome() == .undecidable)
+        #expect(try dropped.examine { $0.isPlain = true }.verdict.outcome == .undecidable)
+        #expect(try dropped.examine().plan.survey?.doubtfulParents.map(\.table) == ["a"])
         #expect(try dropped.outcome(schema: [Self.parent, Self.restricting]) == .reversible)
         #expect(try dropped.examine(schema: [Self.parent]) { $0.mode = .rewind(.selectedTransactions) }.verdict.outcome == .reversible)
         for referenced in [Referenced.no, .unknown] {

@@ -101,6 +101,39 @@ import Testing
         #expect(try undo.summary(undo.examine([folder.write(script.bytes)]).plan).hasUncheckedRows == isUnchecked)
     }
 
+    @Test(
+        "a deleted row without a key is not restored if it was inserted again", arguments: [UndoEngine.Output.sql, .binlog],
+        [1, 2] as [UInt8])
+    func insertedAgain(output: UndoEngine.Output, id: UInt8) throws {
+        var script = BinlogScript()
+        Self.add(.deleteRows, [[1, 10, 5]], to: &script, hasKey: false)
+        var undo = UndoEngine(output: output)
+        undo.stopPosition = UInt64(script.bytes.count)
+        Self.add(.writeRows, [[id, 10, 5]], to: &script, hasKey: false)
+        let folder = try TemporaryFolder()
+        #expect(try undo.examine([folder.write(script.bytes)]).verdict.outcome == (id == 1 ? .irreversible : .reversible))
+    }
+
+    @Test("binlog output is refused if a later change of the same row follows a RENAME or ALTER", arguments: [true, false])
+    func alteredBetween(isRenamed: Bool) throws {
+        var script = BinlogScript()
+        script.begin()
+        script.table(1, "a", columns: 2)
+        script.rows(.updateRows, 1, columnCount: 2, [[1, 10], [1, 0]])
+        script.commit()
+        var undo = UndoEngine(output: .binlog)
+        undo.stopPosition = UInt64(script.bytes.count)
+        script.gtid()
+        script.query(isRenamed ? "RENAME TABLE a TO b" : "ALTER TABLE a ADD n tinyint NOT NULL")
+        let added: [UInt8] = isRenamed ? [] : [0]
+        script.begin()
+        script.table(2, isRenamed ? "b" : "a", columns: 2 + added.count)
+        script.rows(.updateRows, 2, columnCount: 2 + added.count, [[1, 0] + added, [1, 7] + added])
+        script.commit()
+        let folder = try TemporaryFolder()
+        #expect(try undo.examine([folder.write(script.bytes)]).verdict.blockers.map(\.obstacle.isOfLaterChange) == [true])
+    }
+
     @Test("binlog output is refused if a filter keeps a later change of the same row", arguments: [1, 2] as [UInt8])
     func filteredChange(id: UInt8) throws {
         var script = BinlogScript()

@@ -91,17 +91,18 @@ import Testing
         #expect(renamed.outcome == .undecidable)
     }
 
-    @Test("a table with triggers is refused for sql and not for binlog, and without a schema the script has a note")
+    @Test("a table with triggers is refused only for plain SQL, and without a schema that has a note")
     func triggers() throws {
         let schema = """
             CREATE TABLE shop.a (x tinyint, y tinyint, z tinyint); USE shop;
             CREATE TRIGGER log AFTER DELETE ON a FOR EACH ROW SET @n = 1
             """
         #expect(
-            try Self.reasons(Self.changes, schema) == [
+            try Self.reasons(Self.changes, schema) { $0.isPlain = true } == [
                 "`shop`.`a` has triggers (`log`), which SQL output would fire again, although the binlog already contains their effects; --repair and binlog output do not fire them"
             ])
-        #expect(try Self.verdict(Self.changes, schema).outcome == .irreversible)
+        #expect(try Self.verdict(Self.changes, schema) { $0.isPlain = true }.outcome == .irreversible)
+        #expect(try Self.reasons(Self.changes, schema) == [])
         #expect(try Self.reasons(Self.changes, schema, output: .binlog) == [])
         let folder = try TemporaryFolder()
         var named = BinlogScript()

@@ -56,7 +56,8 @@ extension IntegrationTests.Flashback {
             let result = try await Command.run(Repository.program("flashback"), ["--check", "--output", output, server.binlog(3)])
             #expect(result.status == .code(4))
             let lines = result.text.split(separator: "\n").filter { $0.contains(" at byte ") }
-            #expect(lines.count == 2)
+            // The SQL asks the server about the UPDATE.
+            #expect(lines.count == (output == "sql" ? 1 : 2))
             #expect(
                 lines.allSatisfy { $0.contains("a TABLE_MAP but no row events for `fb`.`child`: a foreign key may have cascaded to that") })
         }

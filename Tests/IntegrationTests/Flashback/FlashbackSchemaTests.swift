@@ -69,12 +69,12 @@ extension IntegrationTests {
             let blind = try await Self.flashback(["--plain", file])
             #expect(blind.status == .code(0) && blind.text.contains("# Unknown whether tables have triggers"))
             for user in ["root", "seer"] {
-                let refused = try await Self.flashback(["--schema", Self.url(server.port, user: user), file])
+                let refused = try await Self.flashback(["--plain", "--schema", Self.url(server.port, user: user), file])
                 #expect(refused.status == .code(3) && refused.errors.contains("has triggers (`watch`)"), "\(refused.errors)")
-                let allowed = try await Self.flashback(["--schema", Self.url(server.port, user: user), free])
+                let allowed = try await Self.flashback(["--plain", "--schema", Self.url(server.port, user: user), free])
                 #expect(allowed.status == .code(0) && !allowed.text.contains(/Unknown whether|is unknown/), "\(allowed.errors)")
             }
-            let hidden = try await Self.flashback(["--schema", Self.url(server.port, user: "reader"), free])
+            let hidden = try await Self.flashback(["--plain", "--schema", Self.url(server.port, user: "reader"), free])
             #expect(hidden.status == .code(4) && hidden.errors.contains("grant TRIGGER"), "\(hidden.errors)")
             let binlog = try await Self.flashback(["--check", "--output", "binlog", "--schema", Self.url(server.port), file])
             #expect(binlog.status == .code(0))

@@ -80,7 +80,7 @@ private struct ScriptBench {
     }
 
     func comparesRows() async throws {
-        let (items, conflict) = (Self.items, "is rolled back, because a row was changed or is missing. Use flashback --repair")
+        let (items, conflict) = (Self.items, "is rolled back, because a row was changed or is missing. Use flashback --repair for the rest")
         try await undo(items, "UPDATE t SET price=0", later: "UPDATE t SET stock=4", rows: "1 10 4;2 20 4")
         try await undo(items, "UPDATE t SET price=0", later: "UPDATE t SET id=id+10", stop: conflict)
         try await undo(
@@ -120,7 +120,11 @@ private struct ScriptBench {
         try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY e ENUM('a')", stop: "Data truncated")
         try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY id BIGINT, MODIFY s TEXT, MODIFY e ENUM('c','b')")
         try await undo(table, "DELETE FROM t", later: "ALTER TABLE t ENGINE=MyISAM", stop: "cannot roll back")
+        try await undo(Self.items, "UPDATE t SET price=0", later: "ALTER TABLE t DROP stock", rows: "1 10;2 20")
         guard server.tested.isMySQL8 else { return }
+        try await undo(
+            "CREATE TABLE t (id INT PRIMARY KEY, s TEXT, g INT AS (id+1)); INSERT INTO t (id, s) VALUES (1, 'long')", "DELETE FROM t",
+            later: "ALTER TABLE t MODIFY s VARCHAR(2)", options: ["--schema", server.url], stop: "Data too long")
         let generated = "CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT, g INT AS (a+1)); INSERT INTO t (id, a, b) VALUES (1, 1, 1)"
         try await undo(generated, "UPDATE t SET b=2")
         try await undo(generated, "UPDATE t SET a=2; UPDATE t SET b=2", stop: "Nothing was changed. This table has generated columns")
@@ -144,6 +148,10 @@ private struct ScriptBench {
         let (parents, child) = ("INSERT INTO t VALUES (3, 3), (4, 4)", "INSERT INTO c VALUES (9, 3)")
         try await undo(family, parents, later: child, as: "owner", stop: "needs SELECT and REFERENCES")
         try await undo(family, parents, later: child, as: "reviewer", stop: "has child rows")
+        try await undo(family, parents, later: child, options: ["--ignore-cascades"], stop: "has child rows")
+        try await undo(
+            family, "BEGIN; \(parents); SET foreign_key_checks=0; INSERT INTO c VALUES (8, 3); COMMIT; UPDATE c SET p=3 WHERE id=7",
+            options: ["--type", "insert"], stop: "has child rows")
         try await undo(family, "\(parents); \(child)", as: "reviewer")
         try await undo(Self.family(""), "DELETE FROM c", later: "DELETE FROM t WHERE id=1", stop: "foreign key constraint fails")
         try await undo(
@@ -157,6 +165,10 @@ private struct ScriptBench {
         if server.tested.isMySQL { try await undo(family, "DELETE FROM t WHERE id=1", stop: areLogged ? nil : "may have cascaded") }
         try await undo(Self.family("ON UPDATE SET NULL"), newKey, stop: areLogged ? nil : "may have changed child rows")
         try await undo(family, newKey)
+        try await undo(
+            "CREATE TABLE t (id INT PRIMARY KEY, n INT UNIQUE); INSERT INTO t VALUES (1, 1); "
+                + "CREATE TABLE c (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES t (n) ON UPDATE CASCADE); INSERT INTO c VALUES (7, 1)",
+            "UPDATE t SET n=2", stop: areLogged ? "outside of the primary key" : nil)
         try await undo(
             family, newKey, later: "INSERT INTO c VALUES (9, 5)", stop: areLogged ? "has child rows" : nil,
             rows: areLogged ? nil : "1 1;2 2;7 1;9 1")

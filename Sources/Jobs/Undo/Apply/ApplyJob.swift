@@ -24,7 +24,7 @@ struct ApplyJob: PlannedJob {
         throws(ToolError)
     {
         let summary = try undo.summary(plan)
-        let tables = try TargetTables(summary, of: plan, on: target)
+        let tables = try TargetTables(summary, of: plan, on: target, ignoresCascades: undo.ignoresCascades)
         try target.beginUndoing(isExclusive: !isDryRun)
         let known = try RunProgress.undone(summary.run, on: target)
         if known == nil, try RunProgress.isKnownElsewhere(summary.run, on: target) {

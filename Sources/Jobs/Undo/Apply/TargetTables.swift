@@ -117,7 +117,9 @@ struct TargetTables {
     }
 
     /// Queries the target for a plan that is undone while other sessions may write.
-    init(_ summary: PlanSummary, of plan: Plan, on target: Target, _ rule: TriggerRule = .undo) throws(ToolError) {
+    ///
+    /// - Parameter ignoresCascades: See ``UndoEngine/ignoresCascades``.
+    init(_ summary: PlanSummary, of plan: Plan, on target: Target, _ rule: TriggerRule = .undo, ignoresCascades: Bool) throws(ToolError) {
         try self.init(summary, on: target, changes: true, rule)
         if let reason = try runningSchemaChange() { block("\(reason): wait for the schema change, or use --repair with --triggers fire") }
         guardsForeignKeys = plan.keepsLaterRows || !summary.hasUncheckedRows
@@ -140,13 +142,11 @@ struct TargetTables {
                 "\(name.quoted) was changed later, and the account cannot see whether it references the rows to delete: run \(statement)"
             )
         }
-        if summary.mayHideCascades, let name = summary.statements.filter({ $0.value.contains("INSERT") }).keys.min(),
-            let statement = grants.statementToSeeAllTables
-        {
+        guard !ignoresCascades, let statement = grants.statementToSeeAllTables else { return }
+        if summary.mayHideCascades, let name = summary.statements.filter({ $0.value.contains("INSERT") }).keys.min() {
             block(
                 "the account cannot see whether the DELETE from \(name.quoted) cascaded to other tables: run \(statement)")
         }
-        guard let statement = grants.statementToSeeAllTables else { return }
         for (name, columns) in summary.updatedColumns.sorted(by: { $0.key < $1.key }) {
             let keys = try target.query(
                 "SELECT COLUMN_NAME FROM information_schema.STATISTICS WHERE NON_UNIQUE=0 AND TABLE_SCHEMA=\(SQLText.quoted(name.database)) "

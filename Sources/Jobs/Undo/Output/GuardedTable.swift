@@ -5,8 +5,6 @@ import Common
 final class GuardedTable {
     let table: UndoTable
     let rule: ForeignKeyGuards.Rule
-    /// Whether the server computes values for the table. An expression may warn, which strict mode turns into an error.
-    let hasExpressions: Bool
     /// Whether a column can have values for which ``needsLenientMode(_:)`` is true.
     let hasDelicateColumns: Bool
     /// Whether there is a ``ForeignKeyGuards/Rule/keyUpdates``.
@@ -56,7 +54,6 @@ final class GuardedTable {
         rule = rules[name] ?? ForeignKeyGuards.Rule()
         hasKeyUpdates = rule.keyUpdates != nil
         childCheck = rule.childCheck.map { Array($0.utf8) }
-        hasExpressions = map.columns.contains { $0.isGenerated || $0.isHidden }
         delicateColumns = map.columns.indices.filter { [.enumeration, .float, .json, .geometry].contains(map.columns[$0].type) }
         hasDelicateColumns = !delicateColumns.isEmpty
         keyComparisons = map.columns.enumerated().map { index, column in

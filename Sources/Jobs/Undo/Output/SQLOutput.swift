@@ -100,23 +100,26 @@ struct SQLOutput: SharedOutput, ~Copyable {
     /// Writes a comment for the person who reviews the script. The rows are read before their GTID, so it follows them.
     mutating func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) throws(CodecError) {
         guard rowCount > 0 else { return }
-        if guarded != nil { session.commit(in: &sink) }
         var seconds = UInt64(header.timestamp)
+        eventStatements.removeAll()
+        if header.type == .mariaDBGTID {
+            let gtid = try MariaDBGTIDEvent(decoding: event, checksum: checksum).gtid
+            eventStatements.append(decimal: UInt64(gtid.domain))
+            eventStatements.append("-")
+            eventStatements.append(decimal: UInt64(gtid.server))
+            eventStatements.append("-")
+            eventStatements.append(decimal: gtid.sequence)
+        } else {
+            let group = try GTIDEvent(decoding: event, checksum: checksum)
+            if let gtid = group.gtid { eventStatements.append(gtid) }
+            seconds = header.commitTime(recorded: group.commitTime) / 1_000_000
+        }
+        let gtid = eventStatements.unsafeBytes
+        if guarded != nil { session.commit(gtid: gtid, in: &sink) }
         sink.append("-- undone above: ")
         sink.append(decimal: rowCount)
         sink.append(exchange(&rowCount, with: 0) == 1 ? " row of " : " rows of ")
-        if header.type == .mariaDBGTID {
-            let gtid = try MariaDBGTIDEvent(decoding: event, checksum: checksum).gtid
-            sink.append(decimal: UInt64(gtid.domain))
-            sink.append("-")
-            sink.append(decimal: UInt64(gtid.server))
-            sink.append("-")
-            sink.append(decimal: gtid.sequence)
-        } else {
-            let group = try GTIDEvent(decoding: event, checksum: checksum)
-            if let gtid = group.gtid { sink.append(gtid) } else { sink.append("a transaction") }
-            seconds = header.commitTime(recorded: group.commitTime) / 1_000_000
-        }
+        if gtid.isEmpty { sink.append("a transaction") } else { sink.append(eventStatements) }
         if seconds != time.seconds {
             var text = ByteSink(capacity: 64)
             text.append(secondsSince1970: seconds)
@@ -161,7 +164,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
         session.set(checks, in: &sink)
         let newKey = givesNewKeys ? UndoTable.integerKey(of: table.map) : nil
         if table.zoned == nil { session.setTimeZoneToUTC(in: &sink) }
-        session.setSQLMode(isStrict: guarded?.hasExpressions == false, hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
+        session.setSQLMode(isStrict: guarded != nil, hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
         let childCheck = plan.event.action == .insert ? guarded?.childCheck : nil
         if table.zoned == nil, event.byteCount <= (childCheck == nil ? Self.maxBufferedEventBytes : Self.maxJointlyCheckedBytes),
             try undoBuffered(event, plan, table, guarded, newKey: newKey, childCheck: childCheck)
@@ -232,7 +235,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
         } else {
             guard Self.needsStatement(row, table) else { return }
         }
-        if let guarded, guarded.hasDelicateColumns, !guarded.hasExpressions {
+        if let guarded, guarded.hasDelicateColumns {
             session.setSQLMode(isStrict: !guarded.needsLenientMode(row), hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
         }
         eventStatements.removeAll(keeping: Self.bufferBytes)

@@ -7,11 +7,15 @@ import LogFormat
 ///
 /// A row is identified by its primary key. If that is unknown, all values identify it: the before image of the next change equals the after
 /// image of the undone one.
+///
+/// It also finds a later INSERT of a deleted row without a key, which the undo would duplicate. Guarded SQL needs only that.
 final class OverwrittenChanges {
     private enum Pass {
         case counting, undone, later
     }
 
+    /// Whether the output compares the rows that it changes.
+    private let isGuarded: Bool
     private var pass = Pass.counting
     private var rowCount: UInt64 = 0
     /// The identities of undone rows, each with the place of its first change, and a mark for each undone change.
@@ -20,13 +24,18 @@ final class OverwrittenChanges {
     private var bytes = ByteSink(capacity: 1 << 12)
     /// For each table: the place of its first undone change, and whether some image does not identify its row.
     private var tables: [TableName: (order: UInt64, isVague: Bool)] = [:]
-    private var conflicts: [TableName: EventPlace] = [:]
+    /// For each table: the types of the columns that identify its undone rows. An ALTER TABLE may change them.
+    private var shapes: [TableName: Set<[ColumnType]>] = [:]
+    private var conflicts: [TableName: (place: EventPlace, isDuplicate: Bool)] = [:]
     private var error: ToolError?
+
+    private init(isGuarded: Bool) { self.isGuarded = isGuarded }
 
     /// - Returns: A blocker for the first such change of each table.
     static func find(in plan: Plan, _ engine: UndoEngine) throws(ToolError) -> [Verdict.Blocker] {
-        let search = OverwrittenChanges()
+        let search = OverwrittenChanges(isGuarded: engine.isGuarded)
         try engine.walk(plan, Output(search: search))
+        guard search.rowCount > 0 else { return [] }
         // Each row has two identities and a mark.
         search.rows = try FingerprintTable(capacity: 3 * search.rowCount, in: engine.temporaryFolder)
         search.pass = .undone
@@ -38,10 +47,12 @@ final class OverwrittenChanges {
         later.units = plan.keptUnits + (engine.rows.isEmpty ? [] : plan.units)
         try unfiltered.walk(later, Output(search: search))
         var blockers: [Verdict.Blocker] = []
-        for (table, place) in search.conflicts {
+        for (table, (place, isDuplicate)) in search.conflicts {
             let reason =
-                "this change of \(table.quoted) is not selected, and binlog output would overwrite it with an older row; SQL output and "
-                + "--repair keep later changes"
+                isDuplicate
+                ? "this INSERT into \(table.quoted) is not selected, and has added a row that equals a deleted one, which the undo would duplicate"
+                : "this change of \(table.quoted) is not selected, and binlog output would overwrite it with an older row; SQL output and "
+                    + "--repair keep later changes"
             blockers.append(
                 Verdict.Blocker(
                     gtid: try place.gtid(), file: place.path, position: place.offset,
@@ -53,13 +64,17 @@ final class OverwrittenChanges {
     private func examine(_ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, at place: EventPlace)
         throws(CodecError)
     {
+        if isGuarded, table.isFoundByKey || plan.event.action.kind == .update { return }
+        if isGuarded, pass == .later, plan.event.action == .delete { return }
         let (name, order) = (TableName(table.map), place.order)
         let hasBefore = plan.event.hasBefore && table.conditionColumns.allSatisfy { table.beforeIndices[$0] >= 0 }
         let lacksColumns = !table.isFoundByKey && table.conditionColumns.count < table.isNamed.count { $0 }
-        let isVague = lacksColumns || hasBefore != plan.event.hasBefore
+        let shape = table.conditionColumns.map { table.map.columns[$0].type }
+        if pass == .undone { shapes[name, default: []].insert(shape) }
+        let isVague = lacksColumns || hasBefore != plan.event.hasBefore || pass == .later && shapes[name] != [shape]
         if pass == .undone { tables[name] = (min(order, tables[name]?.order ?? order), isVague || tables[name]?.isVague == true) }
         let undone = tables[name]
-        if pass == .later, undone?.order ?? .max > order || conflicts[name]?.order ?? .max < order { return }
+        if pass == .later, undone?.order ?? .max > order || conflicts[name]?.place.order ?? .max < order { return }
         var reader = try RowReader(event, event: plan.event, plan: plan.plan)
         while try reader.next() {
             rowCount += 1
@@ -73,14 +88,17 @@ final class OverwrittenChanges {
                     // Without a key, an equal row may be another one.
                     try record(table.isFoundByKey && before != after ? before : nil, at: order)
                     try record(after, at: order)
+                    if !table.isFoundByKey, after == nil { try record(before.map(Self.deletion), at: order) }
                     continue
                 }
+                let isDuplicate = try isUndone(plan.event.action == .insert ? after.map(Self.deletion) : nil, by: order)
                 var isSameRow = try isUndone(before, by: order)
                 if !isSameRow, table.isFoundByKey, before != after { isSameRow = try isUndone(after, by: order) }
-                guard isSameRow || plan.event.hasBefore && (isVague || undone?.isVague == true), try rows?.find(mark) == nil else {
+                guard isSameRow || isDuplicate || plan.event.hasBefore && (isVague || undone?.isVague == true), try rows?.find(mark) == nil
+                else {
                     continue
                 }
-                return conflicts[name] = place
+                return conflicts[name] = (place, isDuplicate)
             } catch { return self.error = error }
         }
     }
@@ -94,6 +112,9 @@ final class OverwrittenChanges {
         }
         return Chain(digesting: bytes.unsafeBytes.bytes)
     }
+
+    /// Stands for the deletion of a row without a key.
+    private static func deletion(of row: Chain) -> Chain { Chain(low: ~row.low, high: row.high) }
 
     private func record(_ identity: Chain?, at order: UInt64) throws(ToolError) {
         guard let identity else { return }

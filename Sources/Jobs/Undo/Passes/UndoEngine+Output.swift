@@ -2,21 +2,32 @@ import BinlogInput
 import Common
 
 extension UndoEngine {
-    /// Adds the survey for guarded SQL to a plan, or refuses binlog output that would overwrite later changes.
+    /// Adds the survey for guarded SQL to a plan, and refuses output that would overwrite or duplicate later changes.
     func completeOutput(of plan: inout Plan, _ findings: Findings, _ planner: borrowing Planner, _ verdict: inout Verdict) throws(ToolError)
     {
         guard verdict.outcome == .reversible else { return }
-        if writesBinlog, !planner.undone.kept.isEmpty || !findings.keptTables.isEmpty {
+        if plan.keepsLaterRows, writesBinlog || isGuarded && planner.undone.hasKeylessTable {
             for blocker in try OverwrittenChanges.find(in: plan, self) { verdict.add(blocker) }
         }
         guard isGuarded else { return }
         var survey = findings.survey
         if survey.lacksNames || planner.hasAlteredTables { try walk(plan, SurveyOutput { survey = $0 }) }
+        func nameToday(_ table: TableName, _ order: UInt64) -> TableName {
+            let today = plan.history?.locateRows(database: table.database, table: table.table, since: order)
+            return TableName(database: today?.database ?? table.database, table: today?.table ?? table.table)
+        }
         for change in planner.undone.firstChanges {
             let table = TableName(database: change.database, table: change.table)
-            guard schema?.foreignKeys(to: table, at: change.order).keys.isEmpty == false else { continue }
-            let today = plan.history?.locateRows(database: change.database, table: change.table, since: change.order)
-            survey.parents.insert(TableName(database: today?.database ?? change.database, table: today?.table ?? change.table))
+            if schema?.foreignKeys(to: table, at: change.order).keys.isEmpty == false {
+                survey.parents.insert(nameToday(table, change.order))
+            }
+        }
+        let log = (schema?.definitions ?? planner.definitions).foreignKeys
+        for (changes, order) in plan.references.firstOrders where changes.referenced == .yes && changes.kind != .insert {
+            guard log.lostTable?.order ?? 0 > order, !log.knowsKeys(to: changes.table, during: order...order),
+                log.keys(to: changes.table, during: order...order).isEmpty
+            else { continue }
+            survey.doubtfulParents.insert(nameToday(changes.table, order))
         }
         plan.survey = survey
     }

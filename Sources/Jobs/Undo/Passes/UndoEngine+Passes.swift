@@ -237,7 +237,7 @@ extension UndoEngine {
         defer { meter?.end() }
         switch output {
         case .sql:
-            let guards = plan.survey.map { ScriptGuards($0, plan.references, self) }
+            let guards = plan.survey.map { ScriptGuards($0, plan, self) }
             let file = try SQLFile(file, guards: guards, notes: plan.notes)
             let settings = SQLOutput.Settings(
                 keepsLaterRows: keepsLaterRows, givesNewKeys: givesNewKeys, writerZone: writerZone ?? .serverDefault, guards: guards)

@@ -113,6 +113,8 @@ struct CascadeDoubts {
         }
         if let loss = log.lostTable, loss.order > order, isUnexplained || hasSuccessor {
             let needsSchema = !hasSuccessor && options.schema?.knowsForeignKeys != true
+            // See ``ScriptSurvey/doubtfulParents``.
+            if needsSchema, options.isGuarded { return nil }
             let advice = needsSchema ? " (\(Cascades.advice(options.schema)))" : ""
             return doubt("of a table that was dropped later", loss.statement + advice, needsSchema: needsSchema)
         }

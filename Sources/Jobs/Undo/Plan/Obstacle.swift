@@ -12,7 +12,7 @@ struct Obstacle: Hashable, Sendable {
     var dependsOnCopy = false
     /// Whether `--ignore-cascades` passes it.
     var isOfCascade = false
-    /// Whether it is a later change that binlog output would overwrite.
+    /// Whether it is a later change that the output would overwrite or duplicate.
     var isOfLaterChange = false
     /// The end of the message if it names another output, with its punctuation. A rewind leaves it out, because a node has no such choice.
     var outputAdvice = ""

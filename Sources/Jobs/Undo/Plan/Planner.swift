@@ -118,8 +118,8 @@ struct Planner: ~Copyable {
     /// Whether the transaction belongs into ``Plan/keptUnits``. A repair and ``OverwrittenChanges`` need all that are kept, and
     /// `--whole-rows` those that ``HistoryCheck`` reads.
     var listsKept: Bool {
-        guard writesBinlog || options.mode == .repair || options.mode == .apply && undone.hasKeylessTable && transaction.isOfOtherServer
-        else { return false }
+        let isOfKeyless = undone.hasKeylessTable && (options.isGuarded || options.mode == .apply && transaction.isOfOtherServer)
+        guard writesBinlog || options.mode == .repair || isOfKeyless else { return false }
         // With --thread, it is not known at the first events whether a transaction is kept.
         return (transaction.isKept || selectsThreads && !transaction.hasThread) && !transaction.isOfRun && !undone.isEmpty
     }

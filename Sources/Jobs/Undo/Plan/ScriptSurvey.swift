@@ -15,6 +15,16 @@ struct ScriptSurvey {
         var changedColumns: Set<String> = []
         /// Whether the binlog may have UPDATEs of it together with their cascades.
         var hasLoggedCascades = false
+        /// Whether some rows are found by all their columns.
+        var lacksKey: Bool = false
+
+        /// The columns of the primary key that UPDATEs have changed.
+        var changedKey: Set<String> { changedColumns.intersection(keyColumns) }
+
+        /// Whether a statement sets or compares a column.
+        func names(_ column: TableMapEvent.Column) -> Bool {
+            lacksKey || kinds.contains(.insert) || assigns(column) || column.name.map(keyColumns.contains) == true
+        }
 
         /// Whether a statement gives a column a value.
         func assigns(_ column: TableMapEvent.Column) -> Bool {
@@ -28,12 +38,15 @@ struct ScriptSurvey {
             uncheckedKinds.formUnion(other.uncheckedKinds)
             changedColumns.formUnion(other.changedColumns)
             hasLoggedCascades = hasLoggedCascades || other.hasLoggedCascades
+            lacksKey = lacksKey || other.lacksKey
         }
     }
 
     var tables: [TableName: Table] = [:]
     /// The tables with undone INSERTs to which a foreign key of the schema refers.
     var parents: Set<TableName> = []
+    /// The tables that an unknown foreign key referenced before some table was dropped. If no key references one today, that table had it.
+    var doubtfulParents: Set<TableName> = []
     /// Whether a table had no column names when it was surveyed.
     var lacksNames = false
 

@@ -39,7 +39,7 @@ enum VerdictText {
             "nothing was undone: add --ignore-cascades to continue, but cascaded changes are then not undone, and unselected rows may "
                 + "change; or \(lastResort)"
         case .irreversible where verdict.blockers.allSatisfy(\.obstacle.isOfLaterChange):
-            "nothing was undone: use --repair or SQL output, or select the later changes, too"
+            "nothing was undone: use --repair, which keeps the later changes, or select them, too"
         case .irreversible where isOfErrant:
             "nothing was undone: follow any advice in the messages above, for example to add a binlog file; otherwise \(lastResort)"
         case .irreversible:

@@ -46,7 +46,7 @@ final class RepairJob: PlannedJob {
         let summary = try undo.summary(plan)
         let names = try undo.names(in: plan)
         try settings.columns.check(against: summary.tables)
-        var tables = try TargetTables(summary, of: plan, on: target, settings.triggers)
+        var tables = try TargetTables(summary, of: plan, on: target, settings.triggers, ignoresCascades: undo.ignoresCascades)
         tables.guardsForeignKeys = true
         tables.findStampsByName()
         summary.joinStatements(where: tables.undoesTriggerChanges)

@@ -40,55 +40,87 @@ struct ForeignKeyGuards: Sendable {
     private static let childName = "CONSTRAINT_SCHEMA,'.',TABLE_NAME"
     private static let changingRules = "('CASCADE','SET NULL','SET DEFAULT')"
 
-    /// - Parameter parents: The tables to which a foreign key of the schema refers.
-    init(_ tables: [(name: TableName, table: ScriptSurvey.Table)], _ references: References, parents: Set<TableName>, _ options: UndoEngine)
-    {
-        // Rows that were written without checks may have had no parents when they were changed, and may be older than their parents.
+    init(_ tables: [(name: TableName, table: ScriptSurvey.Table)], _ survey: ScriptSurvey, _ plan: Plan, _ options: UndoEngine) {
+        // Rows that were written without checks may have had no parents when they were changed, and may be older than their parents. But
+        // if the inputs show later changes, the server's rows need the checks.
         let unchecked = tables.filter { !$0.table.uncheckedKinds.isEmpty }.map(\.name)
-        var (cascading, unreferenced, needingSight): ([TableName], [TableName], [TableName]) = ([], [], [])
+        let ignoredChildren = plan.keepsLaterRows && !options.ignoresCascades ? [] : unchecked
+        let updated = tables.filter { $0.table.kinds.contains(.update) }.map(\.name)
+        let isSchemaComplete = options.schema?.knowsForeignKeys == true
+        var (cascading, unreferenced): ([TableName], [TableName]) = ([], [])
+        // The first table for which the account must see all keys: to find child rows, and to find cascades.
+        var needingSight: (children: TableName?, cascades: TableName?)
         for (name, table) in tables {
             var rule = Rule()
             defer { rules[name] = rule }
-            if unchecked.isEmpty { (rule.ofDeletes, rule.ofUpdates) = (.on, .on) }
-            let changedKey = table.changedColumns.intersection(table.keyColumns)
-            if unchecked.isEmpty, table.hasLoggedCascades, let rows = Self.keys(to: name, changedKey, onUpdate: Self.changingRules) {
-                // The script undoes the cascades itself, so the server must not repeat them.
-                let checks = ScriptVariable.checksUpdates(of: name)
-                assignments += ["\(checks)=NOT EXISTS(SELECT 1 FROM \(rows))", Self.orphanCheck(of: name, changedKey, unless: checks)]
-                rule.keyUpdates = (.variable(checks), ScriptVariable.orphanCheck(of: name))
+            func mayBeReferenced(at kind: RowsEvent.Action) -> Bool {
+                table.kinds.contains(kind) && plan.references.referenced(name, at: kind) != .no
+            }
+            if plan.keepsLaterRows ? table.uncheckedKinds.isEmpty : unchecked.isEmpty {
+                (rule.ofDeletes, rule.ofUpdates) = (.on, .on)
+                if table.hasLoggedCascades { rule.keyUpdates = guardLoggedCascades(of: name, table, to: updated) }
+            }
+            let hasKeyInSchema = survey.parents.contains(name)
+            if mayBeReferenced(at: .insert), hasKeyInSchema || !isSchemaComplete { needingSight.children = needingSight.children ?? name }
+            if table.kinds.contains(.insert) {
+                if mayBeReferenced(at: .insert) || hasKeyInSchema || table.uncheckedKinds.contains(.insert) {
+                    // With checks, the server would refuse to delete a row that refers to itself.
+                    (rule.ofInserts, rule.childCheck) = (.off, ScriptVariable.childCheck(of: name))
+                    assignments.append(Self.childCheck(of: name, ignoring: ignoredChildren))
+                } else {
+                    rule.ofInserts = .on
+                    unreferenced.append(name)
+                }
             }
             guard !options.ignoresCascades else { continue }
-            func mayBeReferenced(at kind: RowsEvent.Action) -> Bool {
-                table.kinds.contains(kind) && references.referenced(name, at: kind) != .no
-            }
-            let hasKeyInSchema = parents.contains(name)
-            let isSchemaComplete = options.schema?.knowsForeignKeys == true
-            var mayHaveHiddenKeys = mayBeReferenced(at: .insert) && (hasKeyInSchema || !isSchemaComplete)
-            if mayBeReferenced(at: .delete) {
-                cascading.append(name)
-                if !isSchemaComplete { mayHaveHiddenKeys = true }
-            }
+            if mayBeReferenced(at: .delete) { cascading.append(name) }
             if mayBeReferenced(at: .update), let rows = Self.keys(to: name, table.changedColumns, onUpdate: "('SET NULL','SET DEFAULT')") {
                 let reason = "An UPDATE may have changed child rows that the binlog lacks. See flashback --repair, or use --ignore-cascades"
                 guards.append(ScriptGuards.Guard(reason, naming: Self.childName, from: rows))
-                if !isSchemaComplete, !table.changedColumns.isDisjoint(with: table.keyColumns) { mayHaveHiddenKeys = true }
             }
-            if mayHaveHiddenKeys { needingSight.append(name) }
-            guard table.kinds.contains(.insert) else { continue }
-            if mayBeReferenced(at: .insert) || hasKeyInSchema || table.uncheckedKinds.contains(.insert) {
-                // With checks, the server would refuse to delete a row that refers to itself.
-                (rule.ofInserts, rule.childCheck) = (.off, ScriptVariable.childCheck(of: name))
-                assignments.append(Self.childCheck(of: name, ignoring: unchecked))
-            } else {
-                rule.ofInserts = .on
-                unreferenced.append(name)
-            }
+            guard mayBeReferenced(at: .delete) || mayBeReferenced(at: .update) && !table.changedKey.isEmpty else { continue }
+            if !isSchemaComplete { needingSight.cascades = needingSight.cascades ?? name }
+            if survey.doubtfulParents.contains(name) { guards.append(Self.lostKey(to: name)) }
         }
-        if let name = needingSight.first { guards.insert(Self.sight(for: name), at: 0) }
+        if let name = needingSight.children {
+            guards.insert(Self.sight("To check for child rows, this account needs SELECT and REFERENCES on *.*: \(name.quoted)"), at: 0)
+        } else if let name = needingSight.cascades {
+            let reason = "To check for foreign keys, this account needs SELECT and REFERENCES on *.*. Or use --ignore-cascades"
+            guards.insert(Self.sight("\(reason): \(name.quoted)"), at: 0)
+        }
         addGuard(
             onDeleteIn: cascading,
             "A DELETE may have cascaded to rows that the binlog lacks. See flashback --repair, or use --ignore-cascades")
         addGuard(onDeleteIn: unreferenced, "A newer foreign key could cascade the undo. Use flashback --repair, or add --schema")
+    }
+
+    /// The script undoes logged cascades itself, so the server must not repeat them. It can look for orphans only by the primary key.
+    ///
+    /// - Parameter children: The tables in which UPDATEs are undone.
+    /// - Returns: See ``Rule/keyUpdates``.
+    private mutating func guardLoggedCascades(of name: TableName, _ table: ScriptSurvey.Table, to children: [TableName])
+        -> (checks: Checks, orphanCheck: String)?
+    {
+        if let rows = Self.keys(to: name, table.changedColumns.subtracting(table.keyColumns), onUpdate: "('CASCADE')") {
+            let isUndone = children.map { ScriptGuards.condition($0, "CONSTRAINT_SCHEMA") }.joined(separator: "\n  OR ")
+            guards.append(
+                ScriptGuards.Guard(
+                    "An UPDATE of a column outside of the primary key has cascaded. Use flashback --repair", naming: Self.childName,
+                    from: "\(rows)\n  AND (\(isUndone))"))
+        }
+        guard let rows = Self.keys(to: name, table.changedKey, onUpdate: Self.changingRules) else { return nil }
+        let checks = ScriptVariable.checksUpdates(of: name)
+        assignments += ["\(checks)=NOT EXISTS(SELECT 1 FROM \(rows))", Self.orphanCheck(of: name, table.changedKey, unless: checks)]
+        return (.variable(checks), ScriptVariable.orphanCheck(of: name))
+    }
+
+    /// See ``ScriptSurvey/doubtfulParents``.
+    private static func lostKey(to parent: TableName) -> ScriptGuards.Guard {
+        let isParent = ScriptGuards.condition(parent, "UNIQUE_CONSTRAINT_SCHEMA", "REFERENCED_TABLE_NAME")
+        return ScriptGuards.Guard(
+            if: "NOT EXISTS(SELECT 1 FROM \(constraints) WHERE \(isParent))",
+            "A change may have cascaded to a table that was dropped later. To undo it all the same, use --ignore-cascades: \(parent.quoted)"
+        )
     }
 
     /// One query covers all tables, because MySQL 5.7 and MariaDB open each table of the server for it.
@@ -111,14 +143,14 @@ struct ForeignKeyGuards: Sendable {
 
     /// An account sees only the foreign keys of tables on which it has privileges. The grants of its roles may be hidden, so the keys of
     /// two system databases serve as proof of a global privilege.
-    private static func sight(for parent: TableName) -> ScriptGuards.Guard {
+    private static func sight(_ reason: String) -> ScriptGuards.Guard {
         func sees(_ database: String, _ table: String) -> String {
             "EXISTS(SELECT 1 FROM information_schema.TABLE_CONSTRAINTS WHERE TABLE_SCHEMA='\(database)' AND TABLE_NAME='\(table)')"
         }
         let grant = "EXISTS(SELECT 1 FROM information_schema.USER_PRIVILEGES WHERE PRIVILEGE_TYPE='SELECT' AND \(ScriptGuards.isOwnGrant))"
         return ScriptGuards.Guard(
             if: "NOT(\(sees("mysql", "db"))\n  AND (\(sees("sys", "sys_config"))\n  OR \(grant)))",
-            "To check for foreign keys, this account needs SELECT and REFERENCES on *.*. Or use --ignore-cascades: \(parent.quoted)")
+            reason)
     }
 
     /// An expression for a name in backticks, as arguments of CONCAT.
@@ -130,7 +162,7 @@ struct ForeignKeyGuards: Sendable {
     ///   - query: Arguments of CONCAT for the query of one key, from the key's rows in KEY_COLUMN_USAGE.
     ///   - isWanted: A condition on these rows.
     private static func composedCheck(_ variable: String, of parent: TableName, query: String, having isWanted: String) -> String {
-        let reason = "\(StatementChain.stopHead) a row has child rows now. Use flashback --repair"
+        let reason = "\(StatementChain.stopHead) a row has child rows now. Use flashback --repair for the rest"
         return """
             \(variable)=(SELECT CONVERT(CONCAT('SET @@SESSION.sql_safe_updates=IF(@kingbus_ok AND (',
               IFNULL(GROUP_CONCAT(q SEPARATOR ' OR '),'0'),'),CONCAT(@kingbus_done,''\(reason)''),''OFF'')') USING utf8mb4)

@@ -29,9 +29,9 @@ struct ScriptGuards: Sendable {
     /// Whether neither a schema nor the user has decided in which time zone rows are written.
     private let lacksZone: Bool
 
-    init(_ survey: ScriptSurvey, _ references: References, _ options: UndoEngine) {
+    init(_ survey: ScriptSurvey, _ plan: Plan, _ options: UndoEngine) {
         tables = survey.tables.map { ($0.key, $0.value) }.sorted { $0.name < $1.name }
-        foreignKeys = ForeignKeyGuards(tables, references, parents: survey.parents, options)
+        foreignKeys = ForeignKeyGuards(tables, survey, plan, options)
         firesTriggers = options.firesTriggers
         lacksZone = options.schema == nil && options.writerZone == nil
     }
@@ -117,7 +117,7 @@ struct ScriptGuards: Sendable {
 
     private func guards(for name: TableName, _ table: ScriptSurvey.Table) -> [Guard] {
         var guards = [
-            ColumnGuard.make(for: name, table.columns),
+            ColumnGuard.make(for: name, table.columns.filter(table.names)),
             Guard(
                 if: "EXISTS(SELECT 1 FROM information_schema.TABLES WHERE \(Self.condition(name))\n"
                     + "  AND ENGINE IN (SELECT ENGINE FROM information_schema.ENGINES WHERE TRANSACTIONS='NO'))",

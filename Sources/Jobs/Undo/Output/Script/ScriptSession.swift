@@ -37,10 +37,12 @@ struct ScriptSession {
     }
 
     /// Ends the open transaction, if there is one.
-    mutating func commit(in sink: inout ByteSink) {
+    ///
+    /// - Parameter gtid: See ``StatementChain/commit(gtid:in:)``.
+    mutating func commit(gtid: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0), in sink: inout ByteSink) {
         guard exchange(&isInTransaction, with: false) else { return }
         while let (variable, rows) = laterChecks.popLast() { rows.withUnsafeBytes { checkChildren(variable, of: $0, in: &sink) } }
-        if isGuarded { chain.commit(in: &sink) } else { sink.append("COMMIT;\n") }
+        if isGuarded { chain.commit(gtid: gtid, in: &sink) } else { sink.append("COMMIT;\n") }
     }
 
     /// Ends a statement that changes a row. A plain one is complete already.

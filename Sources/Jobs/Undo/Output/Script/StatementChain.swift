@@ -36,7 +36,7 @@ struct StatementChain {
     ///
     /// - Parameter condition: Whether the script may write.
     static func start(if condition: String) -> String {
-        let conflict = "\(stopHead) a row was changed or is missing. Use flashback --repair"
+        let conflict = "\(stopHead) a row was changed or is missing. Use flashback --repair for the rest"
         return "SET @kingbus_ok=\(condition),@kingbus_done=-(\(condition)),autocommit=(\(condition)),\n"
             + "  @kingbus_stop=IF(\(condition),'\(conflict)',' transaction(s) undone. See the first error');\n"
     }
@@ -87,10 +87,17 @@ struct StatementChain {
         last = .check
     }
 
-    mutating func commit(in sink: inout ByteSink) {
+    /// - Parameter gtid: That of the undone transaction, for the message; it may be empty. A repair must not select the later ones again.
+    mutating func commit(gtid: UnsafeRawBufferPointer, in sink: inout ByteSink) {
         sink.append("SET autocommit=IF(")
         appendCondition(to: &sink)
-        sink.append(",'ON',CONCAT(@kingbus_done,@kingbus_stop));\n")
+        sink.append(",'ON',CONCAT(@kingbus_done,@kingbus_stop")
+        if !gtid.isEmpty {
+            sink.append(",', up to ")
+            sink.append(gtid.bytes)
+            sink.append("'")
+        }
+        sink.append("));\n")
         last = .recorded
     }
 }

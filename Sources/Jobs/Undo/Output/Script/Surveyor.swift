@@ -78,6 +78,7 @@ struct Surveyor {
             if isPresent, !mayBeHidden, column.name != nil { table.columns.insert(column) }
         }
         table.keyColumns = Set(map.primaryKey.compactMap { map.columns[$0.column].name })
+        table.lacksKey = map.primaryKey.isEmpty || map.primaryKey.contains { map.columns[$0.column].isGenerated }
         table.kinds = [event.action.kind]
         if event.wasUnchecked { table.uncheckedKinds = table.kinds }
         table.hasLoggedCascades =
