@@ -53,15 +53,20 @@ import Testing
         #expect(verdict.warnings.isEmpty)
     }
 
-    @Test("binlog output is refused after a statement without row images for the same table", arguments: ["a", "b"])
-    func laterStatement(table: String) throws {
+    @Test(
+        "binlog output is refused after a statement without row images for the same table",
+        arguments: [
+            ("UPDATE a SET c=1", true), ("UPDATE b SET c=1", false), ("INSERT a SET c=1", false),
+            ("INSERT a SET c=1 ON DUPLICATE KEY UPDATE c=2", true),
+        ])
+    func laterStatement(text: String, isRefused: Bool) throws {
         var script = BinlogScript.oneInsert
         var undo = UndoEngine(output: .binlog)
         undo.stopPosition = UInt64(script.bytes.count)
         script.gtid()
-        script.query("UPDATE \(table) SET c=1")
+        script.query(text)
         let folder = try TemporaryFolder()
-        #expect(try undo.examine([folder.write(script.bytes)]).verdict.outcome == (table == "a" ? .irreversible : .reversible))
+        #expect(try undo.examine([folder.write(script.bytes)]).verdict.outcome == (isRefused ? .irreversible : .reversible))
     }
 
     @Test("binlog output lets the server check the parent of a restored row only if later changes are kept", arguments: [true, false])

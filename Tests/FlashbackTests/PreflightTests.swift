@@ -300,9 +300,9 @@ import Testing
         #expect(try Self.blockers(script, undo).isEmpty)
         #expect(try Self.warnings(script, undo) == [])
         script.gtid()
-        script.query("UPDATE b SET a=1")
+        script.query("INSERT b SET a=1")
         #expect(try Self.blockers(script, undo).isEmpty)
-        #expect(try Self.warnings(script, undo).map { $0.contains(": UPDATE b SET a=1 (") } == [true])
+        #expect(try Self.warnings(script, undo).map { $0.contains(": INSERT b SET a=1 (") } == [true])
     }
 
     @Test("there is a warning for a kept change of a table after an undone one, in any transaction, and not for one before it")

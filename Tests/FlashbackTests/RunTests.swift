@@ -107,7 +107,7 @@ import Testing
             let folder = try TemporaryFolder()
             var undo = UndoEngine()
             undo.schema = SchemaStore(schema, of: "mysql://db", isLive: true, logLine: { _ in })
-            undo.runs = runs
+            (undo.runs, undo.isPlain) = (runs, true)
             let (plan, verdict) = try undo.examine([folder.write(script.bytes)])
             return (verdict.blockers.map(\.reason), try undo.summary(plan).tables.keys.map(\.table))
         }

@@ -80,11 +80,19 @@ extension Planner {
         guard isRelated || kind == .statement else { return }
         if !options.mustBeTail, Self.leavesRows(query, changed) { return }
         if kind == .statement { plan.keepsLaterRows = true }
-        if kind == .statement, isRelated, case .named = changed, options.writesBinlog, !options.mustBeTail, !query.isChecksum {
+        if kind == .statement, isRelated, case .named = changed, options.writesBinlog, !options.mustBeTail, Self.changesOldRows(query) {
             return refuseOverwriting(query, at: offset, input)
         }
         let isReported = options.mustBeTail || keptStatements.hasRoom(isRelated: isRelated)
         keep(isReported ? query.excerpt : nil, isRelated: isRelated, at: offset, input)
+    }
+
+    /// Whether a statement may change existing rows. An INSERT does so only with ON DUPLICATE KEY UPDATE.
+    private static func changesOldRows(_ query: borrowing QueryEvent) -> Bool {
+        guard StatementWords(query.query).first == "INSERT", query.isComplete else { return !query.isChecksum }
+        var updates = false
+        query.forEachName { name in if name.table.lowercased() == "duplicate" { updates = true } }
+        return updates
     }
 
     /// Refuses binlog output after a kept statement that has changed unknown rows of an undone table.
