@@ -174,8 +174,11 @@ private struct LaterBench {
 
         for hasLastFile in [false, true] {
             file = try await log(given: "DO 0", "\(creation); DELETE FROM t WHERE k = 1")
+            // With a file missing between the inputs, only a GTID shows that the selection is complete.
+            let newest = "CONCAT(@@server_uuid, ':', SUBSTRING_INDEX(SUBSTRING_INDEX(@@GLOBAL.gtid_executed, ':', -1), '-', -1))"
+            let gtid = try await server.query("SELECT \(server.tested.isMySQL ? newest : "@@GLOBAL.gtid_binlog_pos")")[0][0]
             try await run("\(alteration); FLUSH BINARY LOGS")
-            try await undoByBinlog([file] + (hasLastFile ? [try server.newestBinlog()] : []))
+            try await undoByBinlog([file] + (hasLastFile ? [try server.newestBinlog(), "--gtid", gtid] : []))
             try await expectRestored()
         }
         // The names for --where are those of the CREATE TABLE.
@@ -255,7 +258,7 @@ private struct LaterBench {
         var file = try await log(given: given, deletions)
         // Reading the schema counts, too.
         var before = try await readCount()
-        try await flashback(apply + ["--table", "c.none*", file])
+        try await flashback(apply + ["--type", "insert", file])
         let schemaReads = try await readCount() - before
         before = try await readCount()
         try await flashback(apply + [file])
