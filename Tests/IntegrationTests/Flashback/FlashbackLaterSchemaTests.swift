@@ -38,7 +38,7 @@ extension IntegrationTests {
             let reader = ["--schema", "mysql://reader@127.0.0.1:\(server.port)"]
             let people = ["--table", "fb.people", copy]
 
-            let undone = try await Self.run("flashback", root + people)
+            let undone = try await Self.run("flashback", ["--where", "one=11"] + root + people)
             #expect(undone.status == .code(0) && undone.text.contains("(`id`, `two`, `one`)"), "\(undone.errors)")
             let redone = try await Self.run("binlog-inspect", ["--format", "sql"] + root + people)
             #expect(redone.status == .code(0) && redone.text.contains("DELETE FROM `fb`.`people`"), "\(redone.errors)")

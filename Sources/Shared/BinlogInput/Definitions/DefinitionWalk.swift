@@ -123,7 +123,8 @@ package struct DefinitionWalk {
     ///
     /// - Parameters:
     ///   - executed: The server's transactions; nil if the files have no GTIDs of MySQL. The server must then have the last file.
-    ///   - time: Without GTIDs, the reading ends after this time, in seconds since 1970.
+    ///   - time: Without GTIDs, transactions after this time are skipped, in seconds since 1970. Older ones may follow them, because a
+    ///     session can set its time.
     /// - Throws: if the server's binlog does not continue the files, cannot be read, or has more than `maxBytes` after them.
     mutating func readLater(from server: BinlogServer, executed: GTIDSet?, upTo time: UInt32, maxBytes: UInt64) throws(ToolError) {
         guard let reached = exchange(&reach, with: nil), let (last, end) = reached.last else { return }
@@ -141,7 +142,7 @@ package struct DefinitionWalk {
             let name = InputName.withoutEnding(end.path).split(separator: "/").last ?? ""
             start = .file(String(name), position: UInt64(end.header.endPosition - end.header.eventLength))
         }
-        var isAfter = left != .max
+        var (isAfter, isNewer) = (left != .max, false)
         var (byteCount, path) = (UInt64(0), "")
         try server.read(from: start) { header, walk, _ in
             if path != walk.reader.path {
@@ -150,12 +151,13 @@ package struct DefinitionWalk {
             }
             if [.gtid, .gtidTagged, .anonymousGTID, .mariaDBGTID].contains(header.type) {
                 guard isAfter else { throw stranger }
-                guard left > 0, executed != nil || header.timestamp <= time else { return false }
+                guard left > 0 else { return false }
+                isNewer = executed == nil && header.timestamp > time
                 left -= 1
             }
             byteCount += UInt64(header.eventLength)
             guard byteCount <= maxBytes else { throw ToolError(.failure, file: path, "it exceeds \(maxBytes >> 20) MiB") }
-            if isAfter { try takeEvent(header, &walk) }
+            if isAfter, !isNewer || header.type == .formatDescription { try takeEvent(header, &walk) }
             if header.endPosition == end.header.endPosition, header.timestamp == end.header.timestamp, header.type == end.header.type {
                 isAfter = true
             }
