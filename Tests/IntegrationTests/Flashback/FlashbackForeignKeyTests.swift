@@ -56,7 +56,8 @@ extension IntegrationTests.Flashback {
             let result = try await Command.run(Repository.program("flashback"), ["--check", "--output", output, server.binlog(3)])
             #expect(result.status == .code(4))
             let lines = result.text.split(separator: "\n").filter { $0.contains(" at byte ") }
-            #expect(lines.count == 2)
+            // The SQL asks the server about the UPDATE.
+            #expect(lines.count == (output == "sql" ? 1 : 2))
             #expect(
                 lines.allSatisfy { $0.contains("a TABLE_MAP but no row events for `fb`.`child`: a foreign key may have cascaded to that") })
         }
@@ -68,8 +69,10 @@ extension IntegrationTests.Flashback {
 
         let folder = try TemporaryFolder("undo")
         try await server.query("SET foreign_key_checks=0; INSERT INTO fb.parent VALUES (1, 1); INSERT INTO fb.child VALUES (10, 1)")
-        try await Self.flashback(["--output", "binlog", "-o", folder.path("undo"), server.binlog(2), server.binlog(4)])
-        try await Self.replay(folder.path("undo"), into: server)
+        for number in [4, 2] {
+            try await Self.flashback(["--output", "binlog", "-o", folder.path("undo"), server.binlog(number)])
+            try await Self.replay(folder.path("undo"), into: server)
+        }
         #expect(try await server.query(sums) == before)
     }
 }

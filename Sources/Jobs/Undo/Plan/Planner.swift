@@ -118,8 +118,8 @@ struct Planner: ~Copyable {
     /// Whether the transaction belongs into ``Plan/keptUnits``. A repair and ``OverwrittenChanges`` need all that are kept, and
     /// `--whole-rows` those that ``HistoryCheck`` reads.
     var listsKept: Bool {
-        guard writesBinlog || options.mode == .repair || options.mode == .apply && undone.hasKeylessTable && transaction.isOfOtherServer
-        else { return false }
+        let isOfKeyless = undone.hasKeylessTable && (options.isGuarded || options.mode == .apply && transaction.isOfOtherServer)
+        guard writesBinlog || options.mode == .repair || isOfKeyless else { return false }
         // With --thread, it is not known at the first events whether a transaction is kept.
         return (transaction.isKept || selectsThreads && !transaction.hasThread) && !transaction.isOfRun && !undone.isEmpty
     }
@@ -189,7 +189,7 @@ struct Planner: ~Copyable {
                 "the binlog continues in \(next.name), which is not among the inputs: it is unknown whether the same rows were changed "
                     + "again there")
         }
-        if !options.mustBeTail, let definitionGap {
+        if !options.mustBeTail, !options.isGuarded, let definitionGap {
             verdict.warn(
                 "\(definitionGap): if tables were altered there, values may be written to the wrong columns; add that file or --schema")
         }

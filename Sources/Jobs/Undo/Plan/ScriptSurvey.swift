@@ -11,10 +11,25 @@ struct ScriptSurvey {
         var kinds: Set<RowsEvent.Action> = []
         /// The kinds that were made with foreign_key_checks=0.
         var uncheckedKinds: Set<RowsEvent.Action> = []
-        /// The columns that UPDATEs have changed. They are collected only if a foreign key may refer to the table.
+        /// The columns that UPDATEs have changed.
         var changedColumns: Set<String> = []
         /// Whether the binlog may have UPDATEs of it together with their cascades.
         var hasLoggedCascades = false
+        /// Whether some rows are found by all their columns.
+        var lacksKey: Bool = false
+
+        /// The columns of the primary key that UPDATEs have changed.
+        var changedKey: Set<String> { changedColumns.intersection(keyColumns) }
+
+        /// Whether a statement sets or compares a column.
+        func names(_ column: TableMapEvent.Column) -> Bool {
+            lacksKey || kinds.contains(.insert) || assigns(column) || column.name.map(keyColumns.contains) == true
+        }
+
+        /// Whether a statement gives a column a value.
+        func assigns(_ column: TableMapEvent.Column) -> Bool {
+            kinds.contains(.delete) || kinds.contains(.update) && (column.mayBeStamp || column.name.map(changedColumns.contains) == true)
+        }
 
         mutating func formUnion(_ other: Table) {
             columns.formUnion(other.columns)
@@ -23,12 +38,15 @@ struct ScriptSurvey {
             uncheckedKinds.formUnion(other.uncheckedKinds)
             changedColumns.formUnion(other.changedColumns)
             hasLoggedCascades = hasLoggedCascades || other.hasLoggedCascades
+            lacksKey = lacksKey || other.lacksKey
         }
     }
 
     var tables: [TableName: Table] = [:]
     /// The tables with undone INSERTs to which a foreign key of the schema refers.
     var parents: Set<TableName> = []
+    /// The tables that an unknown foreign key referenced before some table was dropped. If no key references one today, that table had it.
+    var doubtfulParents: Set<TableName> = []
     /// Whether a table had no column names when it was surveyed.
     var lacksNames = false
 
@@ -36,4 +54,9 @@ struct ScriptSurvey {
         for (name, table) in other.tables { tables[name, default: Table()].formUnion(table) }
         lacksNames = lacksNames || other.lacksNames
     }
+}
+
+extension TableMapEvent.Column {
+    /// Whether its type allows ON UPDATE CURRENT_TIMESTAMP. Each UPDATE of rollback SQL sets such a column.
+    var mayBeStamp: Bool { isTimestamp || [.dateTime, .dateTime2].contains(type) }
 }
