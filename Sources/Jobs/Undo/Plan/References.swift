@@ -55,11 +55,6 @@ struct References: Sendable {
     }
 }
 
-extension TableMapEvent {
-    /// Whether `TM_REFERRED_FK_DB_F` of MySQL's `log_event.h` is set: see ``Referenced``.
-    var hasReferencedFlag: Bool { flags & 1 << 1 != 0 }
-}
-
 extension RowsEvent {
     /// Whether the session had foreign_key_checks=0. The events of logged cascades have that flag, too, but never end their statement.
     var wasUnchecked: Bool {

@@ -147,7 +147,8 @@ struct ForeignKeyGuards: Sendable {
         func sees(_ database: String, _ table: String) -> String {
             "EXISTS(SELECT 1 FROM information_schema.TABLE_CONSTRAINTS WHERE TABLE_SCHEMA='\(database)' AND TABLE_NAME='\(table)')"
         }
-        let grant = "EXISTS(SELECT 1 FROM information_schema.USER_PRIVILEGES WHERE PRIVILEGE_TYPE='SELECT' AND \(ScriptGuards.isOwnGrant))"
+        let grant =
+            "EXISTS(SELECT 1 FROM information_schema.USER_PRIVILEGES WHERE PRIVILEGE_TYPE='SELECT' AND \(TriggerPrivilege.isOwnGrant))"
         return ScriptGuards.Guard(
             if: "NOT(\(sees("mysql", "db"))\n  AND (\(sees("sys", "sys_config"))\n  OR \(grant)))",
             reason)

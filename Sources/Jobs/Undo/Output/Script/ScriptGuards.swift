@@ -50,13 +50,11 @@ struct ScriptGuards: Sendable {
         "\(database)=\(literal(table.database)) AND \(name)=\(literal(table.table))"
     }
 
-    /// The condition that a row of a privilege table is about this account, or about one of its active roles.
-    static let isOwnGrant = "(GRANTEE=@kingbus_account COLLATE utf8mb4_bin OR LOCATE(CONVERT(GRANTEE USING utf8mb4),@kingbus_roles))"
-
     /// The SQL between the session's settings and the first transaction.
     var text: String {
         let guards = [Self.binlogFormat] + tables.flatMap { self.guards(for: $0.name, $0.table) } + foreignKeys.guards
-        let assignments = Self.account + [mode] + tables.flatMap { stamps(of: $0.name, $0.table) } + foreignKeys.assignments
+        let assignments =
+            [TriggerPrivilege.accountAssignment, mode] + tables.flatMap { stamps(of: $0.name, $0.table) } + foreignKeys.assignments
         // Each statement counts itself, so that an error of any kind prevents all writes.
         let count = "@kingbus_passed=@kingbus_passed+1"
         return """
@@ -81,15 +79,6 @@ struct ScriptGuards: Sendable {
     private static let binlogFormat = Guard(
         if: "@@GLOBAL.log_bin AND @@SESSION.sql_log_bin AND @@SESSION.binlog_format='STATEMENT'",
         "Replicas need row events for this script: set binlog_format=ROW in this session")
-
-    /// The account and its roles, spelled as in the privilege tables.
-    private static let account = [
-        """
-        @kingbus_account=CONVERT(CONCAT('''',LEFT(CURRENT_USER(),CHAR_LENGTH(CURRENT_USER())-LOCATE('@',REVERSE(CURRENT_USER()))),
-          '''@''',SUBSTRING_INDEX(CURRENT_USER(),'@',-1),'''') USING utf8mb4),
-          @kingbus_roles=''/*!80000 ,@kingbus_roles=CONVERT(REPLACE(CURRENT_ROLE(),x'60','''') USING utf8mb4)*/
-        """
-    ]
 
     /// MariaDB ignores a value for a generated column, but only outside of strict mode.
     private var mode: String {
@@ -136,21 +125,11 @@ struct ScriptGuards: Sendable {
 
     private static func triggers(of name: TableName, _ kinds: Set<RowsEvent.Action>) -> [Guard] {
         let statements = kinds.map { "'\($0.undoingStatement)'" }.sorted().joined(separator: ",")
-        func grant(_ view: String, _ condition: String) -> String {
-            "EXISTS(SELECT 1 FROM information_schema.\(view)_PRIVILEGES WHERE PRIVILEGE_TYPE='TRIGGER'\(condition)\n    AND \(isOwnGrant))"
-        }
-        let triggers = "information_schema.TRIGGERS WHERE "
-        let ofTable = triggers + condition(name, "EVENT_OBJECT_SCHEMA", "EVENT_OBJECT_TABLE")
-        let proofs = [
-            grant("USER", ""), grant("SCHEMA", " AND \(literal(name.database)) LIKE TABLE_SCHEMA"),
-            grant("TABLE", " AND \(condition(name))"),
-            // The grants of a role may be hidden. Each server has triggers in sys, which an account sees with a global privilege.
-            "EXISTS(SELECT 1 FROM \(triggers)EVENT_OBJECT_SCHEMA='sys')", "EXISTS(SELECT 1 FROM \(ofTable))",
-        ]
+        let (database, table) = (literal(name.database), literal(name.table))
+        let ofTable = TriggerPrivilege.triggers(database: database, table: table)
         return [
             Guard(
-                // MariaDB 10.11 shows triggers to each account that may write to the table.
-                if: "NOT(\(proofs.joined(separator: "\n  OR "))/*M!101100 OR 1*/)",
+                if: TriggerPrivilege.isMissing(database: database, table: table),
                 "To check for triggers, this account itself needs the TRIGGER privilege on \(name.quoted). Or use --triggers fire"),
             Guard(
                 "A trigger would fire again. Use flashback --repair, which fires none, or --triggers fire", naming: "TRIGGER_NAME",
