@@ -250,7 +250,7 @@ extension RepairedServer {
             try await expect(
                 "SELECT GROUP_CONCAT(column_name ORDER BY ordinal_position) FROM information_schema.columns WHERE table_schema='fb'",
                 [order])
-            let sql = try await writeSQL(accident)
+            let sql = try await writeSQL(accident, ["--plain"])
             try #require(sql.status == .code(0), "\(sql.errors)")
             try await run(sql.text.split(separator: "\n").filter { $0.hasPrefix("INSERT") }.joined())
             try await expect("SELECT my_row_id, site, page FROM t; DELETE FROM t", ["1 77 5"])

@@ -325,7 +325,8 @@ extension RepairedServer {
                 """)
         let accident = try await commit("UPDATE t SET price=0")
         for mode in Mode.allCases {
-            #expect(try await undo(accident, mode, ["--table", "fb.t"], expecting: 3).errors.contains("online schema change"))
+            let refusal = try await undo(accident, mode, ["--table", "fb.t", "--exclude-rest"], expecting: 3)
+            #expect(refusal.errors.contains("online schema change"))
         }
         try await undo(accident, .repair, ["--triggers", "fire"])
         try await expect("SELECT price FROM t; SELECT price FROM _t_new", ["10", "20", "10", "20"])
