@@ -38,6 +38,8 @@ public struct FailoverSettings: Hashable, Sendable {
     package internal(set) var bypasses: [BypassRecord] = []
     /// While no server is registered: the epoch of the last primary, so that the next one gets a higher one. Otherwise 0.
     var retiredEpoch: UInt64 = 0
+    /// Nil if the cluster was never recovered while it had registered servers.
+    package var recovery: Recovery?
 
     /// The epoch of the primary, or of the last one if all servers were removed; 0 if there was none.
     package var epoch: UInt64 { primary?.epoch ?? retiredEpoch }
@@ -267,6 +269,12 @@ extension ClusterSettings {
         failover = FailoverSettings()
         // Proxies and hooks refuse a lower epoch.
         failover.retiredEpoch = old.epoch
+        // They refuse a lower generation, too. One that was never claimed is given up with the servers.
+        failover.recovery = old.recovery.map {
+            var recovery = $0
+            (recovery.generation, recovery.stage) = (old.generation, .claimed)
+            return recovery
+        }
         // These transactions are still needed, because the server may be registered again, or be the upstream.
         (failover.undone, failover.covers, failover.uncheckedAtRemoved) = (old.undone, old.covers, old.uncheckedAtRemoved)
         return true

@@ -41,7 +41,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// ``FailoverPolicy``: the target of flow control (field 7).
     case eight = 8
     /// ``RegisteredServer``: the GTIDs for which it has yet to be checked (field 14). ``ClusterSettings``: where transactions were rolled
-    /// back or accepted (field 35). The entry that raises the level also sets ``FailoverPolicy/enablesEvents``.
+    /// back or accepted, and the last ``Recovery`` (fields 35 and 36). The entry that raises the level also sets ``FailoverPolicy/enablesEvents``.
     case nine = 9
 
     /// The highest level that this build reads and writes.
@@ -122,7 +122,8 @@ extension ClusterSettings {
     public static let additions = [
         Addition("recording where transactions were rolled back", .nine) { settings in
             !settings.failover.covers.isEmpty || settings.failover.servers.contains { !$0.unchecked.isEmpty }
-        }
+        },
+        Addition("a generation", .nine) { $0.failover.recovery != nil },
     ]
 
     /// Raises the level, and sets the defaults that come with it. It does nothing if the settings have this level or a higher one.

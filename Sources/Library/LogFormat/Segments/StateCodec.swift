@@ -70,7 +70,7 @@ extension ClusterSettings {
         static let undone: UInt16 = 19, policy: UInt16 = 20, maintenance: UInt16 = 21, scheduledEvents: UInt16 = 22, history: UInt16 = 23
         static let archive: UInt16 = 24, drill: UInt16 = 25, name: UInt16 = 26, acknowledging: UInt16 = 27, serverLogin: UInt16 = 28
         static let formerSettings: UInt16 = 29, bypass: UInt16 = 30, retiredEpoch: UInt16 = 31, tls: UInt16 = 32
-        static let formerPasswords: UInt16 = 33, recoveryHold: UInt16 = 34, cover: UInt16 = 35
+        static let formerPasswords: UInt16 = 33, recoveryHold: UInt16 = 34, cover: UInt16 = 35, recovery: UInt16 = 36
     }
     private enum VariableTag { static let name: UInt16 = 1, value: UInt16 = 2 }
     private enum BlockTag { static let serverUUID: UInt16 = 1, code: UInt16 = 2, message: UInt16 = 3, gtids: UInt16 = 4, hint: UInt16 = 5 }
@@ -146,8 +146,9 @@ extension ClusterSettings {
         if tls != TLSSettings() { writer.field(Tag.tls, tls.encoded()) }
         if !sealedFormerPasswords.isEmpty { writer.field(Tag.formerPasswords, sealedFormerPasswords) }
         for hold in recoveryHolds { writer.field(Tag.recoveryHold, hold.encoded()) }
-        // Release 0.8.0 refuses this field.
+        // Release 0.8.0 refuses these two fields.
         for cover in failover.encodedCovers() { writer.field(Tag.cover, cover) }
+        if let recovery = failover.recovery { writer.field(Tag.recovery, recovery.encoded()) }
         if featureLevel > .one { writer.field(Tag.featureLevel, featureLevel.encoded()) }
         return writer.bytes
     }
@@ -193,6 +194,7 @@ extension ClusterSettings {
             case Tag.formerPasswords: sealedFormerPasswords = value.array
             case Tag.recoveryHold: recoveryHolds.append(try RecoveryHold(decoding: value))
             case Tag.cover: try failover.decodeCover(value)
+            case Tag.recovery: failover.recovery = try Recovery(decoding: value)
             case Tag.retiredEpoch: failover.retiredEpoch = try fields.integer(value)
             default: throw fields.unknownField()
             }
