@@ -35,6 +35,7 @@ extension Consensus {
             }
             log.noteCommit(appliedIndex)
             if purges { purgeSegments() }
+            if settings != nil || mayHaveMembers { publishGeneration() }
             if let settings { onSettingsChange?(settings) }
             if mayHaveMembers { publishMembership() }
             for completion in completions { completion(.committed) }

@@ -234,7 +234,7 @@ extension Consensus {
     /// Aborts a transaction that an earlier dump has left incomplete. If there is none, lets the next dump begin. This does nothing until
     /// everything in the log is committed and applied, and the last entry is of this leader's term.
     func prepareIngest() {
-        guard ingestTerm == nil, raft.role == .leader, !raft.isTransferring, appliedIndex == raft.log.lastIndex,
+        guard ingestTerm == nil, !isStopped, raft.role == .leader, !raft.isTransferring, appliedIndex == raft.log.lastIndex,
             raft.log.term(at: appliedIndex) == raft.term
         else { return }
         if let run = factory.state.openRun {

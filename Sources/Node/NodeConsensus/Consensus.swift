@@ -26,6 +26,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     package let loop: any EventLoop
     package let committed: CommittedLog
     package let log: Log
+    package let generations: GenerationWatch
     let logger: Logger
     /// Milliseconds since 1970, for the times that are stored in the log. No decision is based on it here.
     let clock: @Sendable () -> UInt64
@@ -68,13 +69,17 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     package var onSettingsChange: ((ClusterSettings) -> Void)?
     /// Called on the loop with all members that this node must be connected to, when they may have changed.
     package var onMembershipChange: ((Membership) -> Void)?
+    /// Called on the loop after the log has claimed a generation, or a higher one has replaced it.
+    package var onGenerationChange: (() -> Void)?
     /// Called when the node must not continue: its disk has returned wrong data, or its log contradicts itself or the leader's log.
     package var onFatal: (@Sendable (String) -> Void)?
 
     package init(
         loop: any EventLoop, log: Log, state: LogState, committedState: LogState, raft: Raft, committed: CommittedLog,
-        logger: Logger, clock: @escaping @Sendable () -> UInt64 = { UnixTime.milliseconds }
+        generations: GenerationWatch = GenerationWatch(), logger: Logger,
+        clock: @escaping @Sendable () -> UInt64 = { UnixTime.milliseconds }
     ) {
+        self.generations = generations
         self.clock = clock
         self.loop = loop
         self.log = log
@@ -88,6 +93,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         appliedIndex = committedState.index
         role = Mutex(Role(term: raft.term, lastIndex: state.index, durableIndex: state.index, commitIndex: raft.commitIndex))
         connectPacer()
+        publishGeneration()
     }
 
     /// This node's role in the cluster. Any thread may read it.
@@ -99,7 +105,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     package var id: MemberID { raft.id }
     package var term: UInt64 { raft.term }
     /// The leader of the current term; nil if none is known.
-    package var leader: MemberID? { raft.leader }
+    package var leader: MemberID? { isStopped ? nil : raft.leader }
     /// Whether this leader is transferring leadership.
     package var isTransferring: Bool { raft.isTransferring }
     /// The state after the last entry of the log, committed or not.
@@ -115,8 +121,11 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     /// - Parameter interval: the length of a tick. The options of `Raft` count in ticks.
     package func start(tick interval: TimeAmount) {
         loop.preconditionInEventLoop()
-        startTicks(of: interval)
+        generations.observe { [weak self, loop] in loop.execute { [weak self] in self?.handleGenerationChange() } }
+        handleGenerationChange()
         publishMembership()
+        guard !isStopped else { return }
+        startTicks(of: interval)
         // A crash may have prevented the removal of purged files.
         purgeSegments()
         // The only voter needs no votes of others, so it does not wait for an election timeout.
@@ -131,6 +140,13 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         for read in exchange(&waitingReads, with: []) { read.completion(false) }
         for transfer in exchange(&waitingTransfers, with: []) { transfer.completion(.unknown) }
         for completion in tail.removeCompletions() { completion(.unknown) }
+    }
+
+    /// Reports that this stopped node neither leads nor follows.
+    func resign() {
+        role.withLock { ($0.isLeader, $0.isCandidate, $0.leader, $0.leaderName) = (false, false, nil, nil) }
+        ingestTerm = nil
+        onIngestTermChange?(nil)
     }
 
     /// Sets whether this node may vote and start elections. A node that has lost a part of its log must not lead: it could not send it.

@@ -143,7 +143,7 @@ extension DataDirectory {
 
     fileprivate func checkIsUnused(_ fileSystem: any FileSystem) throws(LogError) {
         guard try !fileSystem.exists(restoring) else { return }
-        let harmless: Set = ["lock", "secret", "lost+found"]
+        let harmless: Set = ["lock", "secret", "lost+found", "abandoned"]
         guard let name = try fileSystem.list(path).filter({ !harmless.contains($0) }).min() else { return }
         throw LogError(
             .io, file: path, "the directory is not empty: it contains \(name)",

@@ -58,6 +58,7 @@ package final class Log: Sendable {
     }
 
     static func open(_ place: DataDirectory, lock: any File, _ fileSystem: any FileSystem, _ options: LogOptions) throws(LogError) -> Log {
+        let replacement = try place.resumeReturn(fileSystem)
         let identity = try place.prepare(options, fileSystem)
         var hardState = try HardStateFile(opening: place.hardState, fileSystem)
         let recovery = try Recovery(directory: place, fileSystem: fileSystem, hardState: hardState.current)
@@ -65,6 +66,7 @@ package final class Log: Sendable {
         var recovered = try recovery.recovered(identity)
         try FormerMembers(opening: place.formerMembers, fileSystem)?.apply(to: &recovered)
         if recovered.identity != identity { try recovered.identity.create(place.identity, in: place.path, fileSystem) }
+        recovered.replacement = replacement
         // This also repairs a slot that a crash left incomplete.
         try hardState.write(recovered.hardState)
         return try Log(place, fileSystem, options, lock: lock, recovered, recovery, hardState)

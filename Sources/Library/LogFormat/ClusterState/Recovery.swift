@@ -20,9 +20,23 @@ package struct Recovery: Hashable, Sendable {
     package var forkIndex: UInt64
     /// Proves ``generation`` to nodes that have the secret of the time of the claim. Empty before the claim, and without a secret.
     package var signature: [UInt8] = []
+    /// The nodes that the leader calls, to watch them before the claim, and to stop them after it.
+    package var formerMembers: Membership = Membership()
 
     package init(generation: Generation, former: Generation, forkIndex: UInt64) {
         (self.generation, self.former, self.forkIndex) = (generation, former, forkIndex)
+    }
+
+    /// Sets ``formerMembers`` from the recovered log. Only those of the last cluster that had authority count as voters.
+    package mutating func setFormerMembers(of state: LogState) {
+        let earlier = state.settings.failover.recovery?.formerMembers.members ?? []
+        let (last, older) =
+            state.settings.failover.awaitsClaim ? (earlier, state.membership.members) : (state.membership.members, earlier)
+        formerMembers.members = last
+        for var member in older where !last.contains(where: { $0.peerAddress == member.peerAddress }) {
+            member.role = .learner
+            formerMembers.members.append(member)
+        }
     }
 }
 
@@ -39,6 +53,7 @@ extension FailoverSettings {
 extension Recovery {
     private enum Tag {
         static let generation: UInt16 = 1, former: UInt16 = 2, stage: UInt16 = 3, forkIndex: UInt16 = 4, signature: UInt16 = 5
+        static let formerMembers: UInt16 = 20
     }
 
     func encoded() -> [UInt8] {
@@ -48,6 +63,7 @@ extension Recovery {
         writer.field(Tag.stage, stage.rawValue)
         writer.field(Tag.forkIndex, forkIndex)
         if !signature.isEmpty { writer.field(Tag.signature, signature) }
+        if !formerMembers.members.isEmpty { writer.field(Tag.formerMembers, formerMembers.encoded()) }
         return writer.bytes
     }
 
@@ -61,6 +77,7 @@ extension Recovery {
             case Tag.stage: stage = try fields.word(value)
             case Tag.forkIndex: forkIndex = try fields.integer(value)
             case Tag.signature: signature = value.array
+            case Tag.formerMembers: formerMembers = try Membership(decoding: value)
             default: throw fields.unknownField()
             }
         }

@@ -57,13 +57,18 @@ package final class Sealer: Sendable {
 
     private var keys: [SecretKey] { state.withLock { $0.keys } }
 
+    /// Nil if the secret file does not have the cluster's secret.
+    private var clusterKey: SecretKey? {
+        let (keys, check) = state.withLock { ($0.keys, $0.settings.keyCheck) }
+        return check.isEmpty ? keys.first : keys.first { $0.open(check, label: Self.checkLabel) != nil }
+    }
+
     /// Seals a new value with the cluster's secret.
     ///
     /// - Parameter label: what the value is for.
     /// - Throws: ``NodeError`` if the secret file does not have the cluster's secret. Other members could not open the value.
     package func seal(_ plain: [UInt8], label: String) throws(NodeError) -> [UInt8] {
-        let (keys, check) = state.withLock { ($0.keys, $0.settings.keyCheck) }
-        guard let key = check.isEmpty ? keys.first : keys.first(where: { $0.open(check, label: Self.checkLabel) != nil }) else {
+        guard let key = clusterKey else {
             throw NodeError("the secret file does not contain the cluster's secret, so passwords cannot be stored")
         }
         return try key.seal(plain, label: label)
@@ -77,6 +82,20 @@ package final class Sealer: Sendable {
 
     /// The value by which members recognise the cluster's secret, for a new cluster.
     package func makeKeyCheck() throws(NodeError) -> [UInt8] { try keys[0].seal(Self.checkText, label: Self.checkLabel) }
+
+    // MARK: - Signatures
+
+    /// Proves to nodes with the cluster's secret that one of them has made a statement: 16 hexadecimal digits.
+    package func signature(of text: String) -> String { (clusterKey ?? keys[0]).signature(of: text) }
+
+    /// Whether a secret of the file has made this ``signature(of:)``. The time that this takes does not show how many digits are right.
+    package func hasSigned(_ text: String, with signature: String) -> Bool {
+        let given = Array(signature.utf8)
+        return keys.contains { key in
+            let expected = Array(key.signature(of: text).utf8)
+            return expected.count == given.count && CRYPTO_memcmp(expected, given, given.count) == 0
+        }
+    }
 
     // MARK: - Change of the secret
 

@@ -29,6 +29,9 @@ package struct SecretKey: Hashable, Sendable {
     /// Identifies a value. Without this secret, nobody can test a guess against the result.
     func fingerprint(keyed value: [UInt8]) -> String { Self.fingerprint(of: Array("kingbus file ".utf8) + bytes + value) }
 
+    /// Only a holder of this secret can compute it. The digest is cut, so it cannot be extended to that of a longer text.
+    func signature(of text: String) -> String { Self.fingerprint(of: Array("kingbus signature ".utf8) + bytes + Array(text.utf8)) }
+
     /// - Parameter label: what the value is for.
     func seal(_ plain: [UInt8], label: String) throws(NodeError) -> [UInt8] {
         let nonce = try Sealer.randomBytes(Self.nonceBytes)

@@ -25,4 +25,6 @@ package struct RecoveredLog: Sendable {
     /// The members of clusters that this node has left, also itself with its former incarnations. Empty if it never left one: see
     /// ``Log/forceNewCluster(incarnation:)``.
     package var formerMembers: [Member] = []
+    /// Nil if the node has never met a higher generation. See ``Replacement/applies(to:)``.
+    package var replacement: Replacement?
 }
