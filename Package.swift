@@ -216,7 +216,8 @@ let package = Package(
             "DataRecovery", in: "Sources/Jobs",
             [
                 "Archive", "BinlogInput", "BinlogReader", "CLandlock", "ClusterAPI", "Common", "Job", "LogFormat", "LogStore",
-                "MySQLClient", "MySQLWire", "Networking", "NodeBase", "ObjectStore", "Terminal", nioCore, nioPosix,
+                "MySQLClient", "MySQLWire", "Networking", "NodeArchive", "NodeBase", "NodeConsensus", "ObjectStore", "Terminal", nioCore,
+                nioPosix,
             ]),
         // kingbus-ctl apply, servers add --clone, attach, bypass and leave.
         module(
@@ -239,7 +240,8 @@ let package = Package(
         program(
             "kingbus-node",
             [
-                "Archive", "CLibcrypto", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking",
+                "Archive", "CLibcrypto", "ClusterAPI", "Common", "DataRecovery", "LogFormat", "LogStore", "MySQLClient", "MySQLWire",
+                "Networking",
                 "NodeAdmin", "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources",
                 "NodeServing", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "ToolArguments", "YAML", argumentParser,
                 logging, nioCore, nioPosix, nioSSL, lifecycle, unixSignals,

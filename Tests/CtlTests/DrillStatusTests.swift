@@ -36,7 +36,7 @@ import Testing
         settings.drill.note(.init(time: 1, backup: "b", backupGTIDs: GTIDSet(), backupTime: nil, seconds: 2, isCompared: true))
         (settings.drill[""].everySeconds, settings.drill.heldSince) = (9, 3)
         let found = ArchiveSettings(url: "file:///a", timeline: .init(id: "t", firstIndex: 7), purged: GTIDSet())
-        let restored = RecoveredSettings(settings, archive: found, isDetached: isDetached, at: 5000).settings
+        let restored = RecoveredSettings(LogState(with: settings), archive: found, isDetached: isDetached, at: 5000).settings
         if isDetached { (settings.drill[""].everySeconds, settings.drill.heldSince) = (nil, nil) }
         #expect(restored.drill == settings.drill && restored.featureLevel == .oldestWritten)
     }

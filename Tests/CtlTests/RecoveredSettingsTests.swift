@@ -1,4 +1,5 @@
 import Common
+import TestSupport
 import Testing
 
 @testable import DataRecovery
@@ -31,33 +32,51 @@ import Testing
     private static let steps: [PrimaryStep.Step] = [.open, .leaving, .closed, .chosen]
 
     @Test("a detached copy knows no server, and has no hook to run", arguments: steps) func detached(step: PrimaryStep.Step) {
-        let settings = RecoveredSettings(archived(at: step), archive: found, isDetached: true, at: Self.now).settings
-        var empty = FailoverSettings()
-        empty.retiredEpoch = archived(at: step).failover.epoch
-        #expect(settings.failover == empty && settings.history.awaitingHook.isEmpty)
+        let settings = RecoveredSettings(LogState(with: archived(at: step)), archive: found, isDetached: true, at: Self.now).settings
+        #expect(settings.failover.servers.isEmpty && settings.failover.primary == nil && !settings.failover.awaitsClaim)
+        #expect(settings.failover.epoch == archived(at: step).failover.epoch && settings.history.awaitingHook.isEmpty)
         #expect(settings.upstream.urls.isEmpty && settings.upstream.sealedPassword.isEmpty && !settings.upstream.isStarted)
         #expect(settings.archive?.pause == .newCluster)
     }
 
     @Test("no change of the primary begins or goes on by itself", arguments: steps) func held(step: PrimaryStep.Step) throws {
-        let restored = RecoveredSettings(archived(at: step), archive: found, isDetached: false, at: Self.now)
+        let restored = RecoveredSettings(LogState(with: archived(at: step)), archive: found, isDetached: false, at: Self.now)
         let (settings, isChanging) = (restored.settings, step == .closed || step == .chosen)
         #expect(settings.failover.primary?.step == (isChanging ? step : .open) && settings.upstream.isStarted == !isChanging)
-        #expect(settings.failover.maintenance.map(\.server) == (isChanging ? ["", "db1", "db2", "db3"] : [""]))
-        #expect(settings.failover.maintenance(of: "", at: Self.now + 6 * 86400) != nil)
+        #expect(settings.failover.awaitsClaim && settings.failover.maintenance.isEmpty && settings.featureLevel == .nine)
         #expect(settings.history.awaitingHook.isEmpty && restored.droppedHooks.map(\.kind) == (isChanging ? [.closed] : []))
         #expect(try ClusterSettings(decoding: settings.encoded().span.bytes) == settings)
     }
 
+    @Test func `a generation is above the archive's, even if the clock is behind`() {
+        let seen = Generation(after: .first, at: 2 * Self.now, random: .max)
+        let failover = RecoveredSettings(LogState(with: archived(at: .open)), archive: nil, isDetached: false, after: seen, at: Self.now).settings.failover
+        #expect(failover.recovery?.generation.time == seen.time + 1 && failover.generation == .first)
+    }
+
+    @Test func `without servers there is nothing to claim, but the next timeline is not below the archive's`() {
+        let (state, seen) = (LogState(with: ClusterSettings(segmentSize: 1)), Generation(after: .first, at: 7, random: 1))
+        #expect(!RecoveredSettings(state, archive: nil, isDetached: false, at: Self.now).isChanged)
+        let failover = RecoveredSettings(state, archive: nil, isDetached: false, after: seen, at: Self.now).settings.failover
+        #expect(failover.generation == seen && !failover.awaitsClaim)
+    }
+
     @Test func `the archive keeps its options, and is where it was found`() throws {
-        let archive = try #require(RecoveredSettings(archived(at: .open), archive: found, isDetached: false, at: Self.now).settings.archive)
+        let archive = try #require(RecoveredSettings(LogState(with: archived(at: .open)), archive: found, isDetached: false, at: Self.now).settings.archive)
         #expect(archive.sealedKeys == [[1]] && archive.retainAge == 99 && archive.pause == .newCluster && archive.isTimelineStored)
         #expect(archive.url == found.url && archive.timelines == found.timelines && archive.archivedBelow == 7)
     }
 
     @Test func `an archive may end before the cluster had the feature level for it`() throws {
-        let settings = RecoveredSettings(ClusterSettings(segmentSize: 1), archive: found, isDetached: false, at: Self.now).settings
+        let settings = RecoveredSettings(LogState(with: ClusterSettings(segmentSize: 1)), archive: found, isDetached: false, at: Self.now).settings
         #expect(settings.archive?.url == found.url)
         try settings.checkLevel()
+    }
+}
+
+extension LogState {
+    /// An empty log.
+    init(with settings: ClusterSettings) {
+        self.init(clusterID: .sample, serverID: 1, serverUUID: .sample, membership: Membership(), settings: settings)
     }
 }

@@ -101,6 +101,32 @@ import Testing
         #expect(before > 3 && after > 1, "\(before) and \(after)")
     }
 
+    @Test("after a crash at any operation, it has the new settings exactly if it is in the new cluster", arguments: SimulatedFileSystem.Survival.allCases)
+    func crashesWithSettings(survival: SimulatedFileSystem.Survival) throws {
+        var (before, completed) = (0, 0)
+        for operations in 1... {
+            let (fileSystem, sample) = try member()
+            var settings = sample.state.settings
+            settings.retainAge = 77
+            fileSystem.die(afterOperations: operations)
+            let isDone = (try? open(fileSystem).forceNewCluster(incarnation: Self.new, settings: settings)) != nil
+            fileSystem.crash(survival)
+
+            let stored = try StoredLog(directory: "/data", fileSystem: fileSystem).recovered()
+            let recovered = try open(fileSystem).recovered
+            if recovered.identity.incarnation == Self.old {
+                #expect(!isDone && recovered.state == sample.state)
+                before += 1
+            } else {
+                #expect(recovered.state?.settings == settings && recovered.lastIndex == sample.state.index + 2)
+                if stored.lastIndex < recovered.lastIndex { completed += 1 }
+            }
+            #expect(try !fileSystem.exists("/data/next-settings"))
+            if isDone { break }
+        }
+        #expect(before > 3 && completed > 0, "\(before) and \(completed)")
+    }
+
     @Test func `it can leave the new cluster too, when that has grown and lost its majority`() throws {
         let (fileSystem, _) = try member()
         try force(fileSystem)

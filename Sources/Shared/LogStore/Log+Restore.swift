@@ -1,10 +1,7 @@
 import Common
 import LogFormat
 
-/// A new cluster that begins with copies of the last segments of a lost one.
-///
-/// The file `restoring` is created first and removed last. No node starts on a directory that has it, and the next restore removes what the
-/// interrupted one has left.
+/// Logs that get copies of the last segments of a lost cluster.
 extension Log {
     /// The bytes of a segment, from its beginning to the end of an entry.
     package struct RestoredSegment {
@@ -16,6 +13,8 @@ extension Log {
             self.firstIndex = firstIndex
             self.file = file
         }
+
+        package init(_ segment: Segment) { self.init(firstIndex: segment.firstIndex, file: segment.file) }
     }
 
     private static let restoredAtOnce = 1 << 20
@@ -26,6 +25,9 @@ extension Log {
     ///
     /// The log gets three more entries: the new membership, a purge of everything before the first segment, and the settings. If the last
     /// segment ends inside a transaction, the node aborts it when it begins to lead.
+    ///
+    /// The file `restoring` is created first and removed last. No node starts on a directory that has it, and the next restore removes what
+    /// the interrupted one has left. A log that the directory had before moves to `abandoned/N`, which is a data directory itself.
     ///
     /// - Parameters:
     ///   - segments: at least one, ascending. Each continues the one before, and has only committed entries.
@@ -48,8 +50,7 @@ extension Log {
         defer { withExtendedLifetime(lock) {} }
         try place.beginRestoring(fileSystem)
 
-        var state = try copy(first, after: nil, to: place, fileSystem)
-        for segment in segments.dropFirst() { state = try copy(segment, after: state, to: place, fileSystem) }
+        var state = try copy(segments, to: place.segment, fileSystem)
         try fileSystem.syncDirectory(place.segments)
         let hardState = StoredHardState(term: state.term, durable: state.index, commit: state.index, beginning: first.firstIndex)
         try HardStateFile.create(place.hardState, hardState, in: place.path, fileSystem)
@@ -70,21 +71,78 @@ extension Log {
         return state
     }
 
-    /// Checks that a restore would overwrite nothing: the directory does not exist, has only the secret file, or has what an interrupted restore
-    /// has left.
+    /// Replaces the end of a node's log by a longer copy. After a crash, the directory has a valid log, and this can be repeated.
+    ///
+    /// - Parameters:
+    ///   - segments: as for a restore. The log has a segment that begins with the same state as the first one.
+    ///   - keepsEnd: whether the log has entries that the copies lack. Its files from that segment on are then kept in `abandoned/N/segments`.
+    /// - Throws: as ``restore(_:in:fileSystem:options:endsFormerMembers:settings:)`` does.
+    package static func extend(
+        with segments: [RestoredSegment], in directory: String, fileSystem: any FileSystem = RealFileSystem(), options: LogOptions,
+        keepsEnd: Bool
+    ) throws(LogError) {
+        guard let first = segments.first else { preconditionFailure("an extension needs a segment") }
+        let place = DataDirectory(path: directory)
+        let lock = try fileSystem.lock(place.lock)
+        defer { withExtendedLifetime(lock) {} }
+        try place.checkIsNotRestoring(fileSystem)
+        let log = try open(place, lock: lock, fileSystem, options)
+        log.stop()
+        let replaced = log.catalog.segments().filter { $0.firstIndex >= first.firstIndex }
+        let start = try Segment.reading(first.file, firstIndex: first.firstIndex, contents: nil).startState
+        guard let shared = replaced.first, shared.firstIndex == first.firstIndex, shared.startState.chain == start.chain,
+            keepsEnd || replaced.count == 1
+        else { throw LogError(.io, file: first.file.path, "the segment does not continue the log in \(directory)") }
+
+        // The next opening empties the spool, so an interrupted download leaves nothing behind.
+        func draft(_ index: UInt64) -> String { "\(place.spool)/\(DataDirectory.digits(index))" }
+        let end = try copy(segments, to: draft, fileSystem)
+        var hardState = try HardStateFile(opening: place.hardState, fileSystem)
+        var next = hardState.current
+        if end.term > next.term { (next.term, next.vote) = (end.term, 0) }
+        // The entry that has purged the earlier segments may be among those that go.
+        next.beginning = log.recovered.firstIndex
+        if keepsEnd { (next.durable, next.commit) = (first.firstIndex, min(next.commit, first.firstIndex - 1)) }
+        try hardState.write(next)
+        if keepsEnd {
+            let kept = try place.makeAbandonedDirectory(fileSystem)
+            try fileSystem.createDirectory(kept.segments)
+            try fileSystem.syncDirectory(kept.path)
+            try fileSystem.copy(shared.path, to: kept.segment(shared.firstIndex))
+            for segment in replaced.dropFirst().reversed() {
+                try fileSystem.rename(segment.path, to: kept.segment(segment.firstIndex))
+                for changed in [kept.segments, place.segments] { try fileSystem.syncDirectory(changed) }
+            }
+            try fileSystem.syncDirectory(kept.segments)
+        }
+        try fileSystem.syncDirectory(place.spool)
+        for segment in segments {
+            try fileSystem.rename(draft(segment.firstIndex), to: place.segment(segment.firstIndex))
+            for changed in [place.spool, place.segments] { try fileSystem.syncDirectory(changed) }
+        }
+    }
+
+    /// Checks that a restore would overwrite nothing: the directory does not exist, has only the secret file, is a node's, or has what an
+    /// interrupted restore has left.
     ///
     /// - Throws: ``LogError`` if it has other files.
     package static func checkCanRestore(in directory: String, fileSystem: any FileSystem = RealFileSystem()) throws(LogError) {
         guard try fileSystem.exists(directory) else { return }
-        try DataDirectory(path: directory).checkIsUnused(fileSystem)
+        try DataDirectory(path: directory).checkCanRestore(fileSystem)
     }
 
-    /// Copies and verifies a segment, and returns the state after it.
+    /// Copies and verifies at least one segment, and returns the state after the last one.
+    private static func copy(_ segments: [RestoredSegment], to path: (UInt64) -> String, _ fileSystem: any FileSystem) throws(LogError) -> LogState {
+        var state = try copy(segments[0], after: nil, to: path(segments[0].firstIndex), fileSystem)
+        for segment in segments.dropFirst() { state = try copy(segment, after: state, to: path(segment.firstIndex), fileSystem) }
+        return state
+    }
+
     private static func copy(
-        _ segment: RestoredSegment, after previous: LogState?, to place: DataDirectory, _ fileSystem: any FileSystem
+        _ segment: RestoredSegment, after previous: LogState?, to path: String, _ fileSystem: any FileSystem
     ) throws(LogError) -> LogState {
         let source = segment.file
-        let target = try fileSystem.open(place.segment(segment.firstIndex), .create)
+        let target = try fileSystem.open(path, .create)
         var verifier = SegmentVerifier(after: previous)
         var offset: UInt64 = 0
         while true {
@@ -106,60 +164,5 @@ extension Log {
         }
         try target.syncWithMetadata()
         return state
-    }
-
-    /// Appends an entry. The only member has it then, so it is committed.
-    private func commitAlone(_ kind: EntryKind, _ payload: [UInt8], after state: inout LogState) throws(LogError) {
-        var encoder = EntryEncoder(chain: state.chain)
-        let entry = encoder.entry(
-            kind, term: state.term, index: state.index + 1, epoch: state.epoch, file: state.file, position: state.position,
-            commitIndex: state.index, payload: .bytes(payload))
-        try state.fold(entry)
-        submit(LogWrite(entries: [entry]))
-        _ = try step()
-        noteCommit(entry.header.index)
-        _ = try step()
-    }
-}
-
-extension LogState {
-    fileprivate mutating func fold(_ entry: LogEntry) throws(LogError) {
-        guard case .bytes(let payload) = entry.payload else { preconditionFailure("the entries of a restore are in memory") }
-        do throws(CodecError) { try fold(entry.header, payload: payload.span.bytes) } catch {
-            throw LogError(.io, file: "the restored log", index: entry.header.index, error.reason)
-        }
-    }
-}
-
-extension DataDirectory {
-    fileprivate var restoring: String { "\(path)/restoring" }
-
-    /// - Throws: ``LogError`` if a restore has begun in the directory, and has not ended.
-    func checkIsNotRestoring(_ fileSystem: any FileSystem) throws(LogError) {
-        guard try fileSystem.exists(restoring) else { return }
-        throw LogError(
-            .io, file: path, "a restore into this directory has not finished", hint: "run kingbus-ctl recover --from-archive again")
-    }
-
-    fileprivate func checkIsUnused(_ fileSystem: any FileSystem) throws(LogError) {
-        guard try !fileSystem.exists(restoring) else { return }
-        let harmless: Set = ["lock", "secret", "lost+found", "abandoned"]
-        guard let name = try fileSystem.list(path).filter({ !harmless.contains($0) }).min() else { return }
-        throw LogError(
-            .io, file: path, "the directory is not empty: it contains \(name)",
-            hint: "specify a new directory, or move everything except the secret file out of this one")
-    }
-
-    /// Marks the directory, and removes the log of an interrupted restore. The caller holds the lock.
-    fileprivate func beginRestoring(_ fileSystem: any FileSystem) throws(LogError) {
-        try checkIsUnused(fileSystem)
-        if try !fileSystem.exists(restoring) { try fileSystem.open(restoring, .create).syncWithMetadata() }
-        try fileSystem.syncDirectory(path)
-        try fileSystem.syncDirectory(parent)
-        for file in [identity, hardState, formerMembers] where try fileSystem.exists(file) { try fileSystem.unlink(file) }
-        try fileSystem.createDirectory(segments)
-        try fileSystem.syncDirectory(path)
-        for index in try fileSystem.list(segments).compactMap(Self.segmentIndex(fileName:)) { try fileSystem.unlink(segment(index)) }
-        try fileSystem.syncDirectory(segments)
     }
 }

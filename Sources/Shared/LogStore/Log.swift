@@ -69,7 +69,10 @@ package final class Log: Sendable {
         recovered.replacement = replacement
         // This also repairs a slot that a crash left incomplete.
         try hardState.write(recovered.hardState)
-        return try Log(place, fileSystem, options, lock: lock, recovered, recovery, hardState)
+        let log = try Log(place, fileSystem, options, lock: lock, recovered, recovery, hardState)
+        guard try log.appendNextSettings(as: recovered.identity.incarnation, after: recovered.state) else { return log }
+        log.stop()
+        return try open(place, lock: lock, fileSystem, options)
     }
 
     private init(

@@ -22,9 +22,20 @@ package struct StoredLog: Sendable {
     /// - Throws: ``LogError`` if the directory is not a node's, or cannot be read.
     package init(directory: String, fileSystem: any FileSystem = RealFileSystem()) throws(LogError) {
         let directory = DataDirectory(path: directory)
+        try directory.checkIsNotRestoring(fileSystem)
+        try self.init(directory, fileSystem)
+    }
+
+    /// The log that an unfinished restore replaces, wherever it is by now; nil if there is no such log.
+    package static func replacedByRestore(in directory: String, fileSystem: any FileSystem = RealFileSystem()) throws(LogError) -> StoredLog? {
+        let place = DataDirectory(path: directory)
+        guard let kept = try place.placeOfReplacedLog(fileSystem) else { return nil }
+        return try StoredLog(try fileSystem.exists(kept.segments) ? kept : place, fileSystem)
+    }
+
+    private init(_ directory: DataDirectory, _ fileSystem: any FileSystem) throws(LogError) {
         self.directory = directory
         self.fileSystem = fileSystem
-        try directory.checkIsNotRestoring(fileSystem)
         guard try fileSystem.exists(directory.segments) else {
             throw Self.misfit(directory.path, holding: (try? fileSystem.list(directory.path)) ?? [])
         }

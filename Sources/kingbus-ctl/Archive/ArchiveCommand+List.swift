@@ -3,6 +3,7 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import LogFormat
 import Job
 import ObjectStore
 
@@ -102,6 +103,8 @@ private struct ListedTimeline: Encodable {
     var clusterID: String?
     /// The timeline before it.
     var continues: String?
+    /// Nil before the first recovery.
+    var generation: String?
     var earliest: String?
     var latest: String?
     var segmentCount: Int
@@ -111,7 +114,7 @@ private struct ListedTimeline: Encodable {
     var segments: [Segment]?
 
     enum CodingKeys: String, CodingKey {
-        case id, continues, earliest, latest, bytes, segments
+        case id, continues, generation, earliest, latest, bytes, segments
         case clusterID = "cluster_id"
         case segmentCount = "segment_count"
         case pieceCount = "piece_count"
@@ -126,6 +129,7 @@ private struct ListedTimeline: Encodable {
         self.id = "\(id)"
         clusterID = timeline.map { "\($0.clusterID)" }
         continues = timeline?.ancestors.last.map { "\($0.id)" }
+        generation = timeline.flatMap { $0.generation == .first ? nil : "\($0.generation)" }
         earliest = closed.compactMap(\.name.seconds?.lowerBound).min().map(Wording.time)
         latest = closed.compactMap(\.name.seconds?.upperBound).max().map(Wording.time)
         (segmentCount, pieceCount) = (closed.count, pieces.count)

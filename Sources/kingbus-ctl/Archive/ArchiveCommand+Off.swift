@@ -36,10 +36,10 @@ extension ArchiveCommand {
         static let configuration = CommandConfiguration(
             abstract: "Resume a paused archive in a new timeline.",
             discussion: """
-                Archiving is paused after a cluster is recovered, or if the cluster finds objects written by another cluster. Run this \
-                command only on the cluster that continues the history, never on a test copy. The command first monitors the archive for \
-                three upload intervals to detect another writer. It fails if the archive contains transactions that the cluster is \
-                missing.
+                Archiving is paused after a cluster without registered servers is recovered, or if the cluster finds objects written by \
+                another cluster. Run this command only on the cluster that continues the history, never on a test copy. The command first \
+                monitors the archive for three upload intervals to detect another writer. It fails if the archive contains transactions \
+                that the cluster is missing.
 
                 EXAMPLES
                   kingbus-ctl archive resume

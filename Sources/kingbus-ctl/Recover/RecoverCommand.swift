@@ -10,19 +10,20 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
         abstract: "Recover a cluster from one surviving node after loss of quorum, or from its archive.",
         discussion: """
             Stop kingbus-node on a surviving node's host, and run this command there as the user that owns the data directory. The node \
-            becomes the only member of a new cluster. It keeps its entire log, the settings, users, consumers and registered servers. Then \
-            start the node as usual, and add nodes with empty data directories.
+            becomes the only member of a new cluster. It keeps its log, the settings, users, consumers and registered servers, and first \
+            gets what the archive has beyond its log. Then start the node as usual, and add nodes with empty data directories. If the \
+            command is interrupted, run it again.
 
             If the data of several nodes has survived, run the command with --dry-run on each of them. It prints the term and the index of \
             the node's last Raft log entry. Use the node with the highest term; if the terms are equal, use the one with the highest \
             index.
 
-            Never restart the other members with their old data: two of three members form a quorum and would continue the old cluster.
+            If all nodes are lost, --from-archive creates a new data directory from the end of the archive. If the directory still has a \
+            log, the command uses the newer of the two, and deletes nothing.
 
-            If all nodes are lost, --from-archive creates a new data directory from the end of the archive. The new cluster reads older \
-            transactions from the archive and newer ones from the upstream. It writes to the archive only after kingbus-ctl archive \
-            resume. If the command is interrupted, run it again. While the old cluster is running, use --from-archive only with \
-            --detached.
+            With registered servers, the node changes nothing until it has compared the servers, and has found no trace of the old cluster \
+            running. Old nodes that return later stop by themselves. Without registered servers, never restart the old nodes with their \
+            data, and resume archiving with kingbus-ctl archive resume.
 
             EXAMPLES
               sudo -u kingbus kingbus-ctl recover --force-new-cluster /var/lib/kingbus-shop --dry-run
@@ -44,18 +45,15 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
     @Option(help: ArgumentHelp("With --from-archive: the --name of the new node.", valueName: "name"))
     var name: String?
 
-    @Flag(
-        help:
-            """
-            With --from-archive: create a copy that only serves the log. It has no upstream or registered servers, and never writes to the \
-            archive.
-            """
-    )
+    @Flag(help: "Create a copy that only serves the log. It has no upstream or registered servers, and never writes to the archive.")
     var detached = false
+
+    @Flag(help: "Use the node's log even if the archive cannot be read, or has a different history. What only the archive has is then missing.")
+    var force = false
 
     @Flag(
         help: """
-            With --from-archive: if the last complete segment (log file) in the archive is missing or corrupt, skip it and restore the \
+            If the last complete segment (log file) in the archive is missing or corrupt, skip it and restore the \
             newer data after it. This leaves a gap in the log.
             """)
     var afterHole = false
@@ -63,8 +61,8 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
     @Option(
         help: ArgumentHelp(
             """
-            With --from-archive: the --secret-file of the new node. That secret encrypts the access key from --credentials-file. (default: \
-            DATADIR/secret)
+            The --secret-file of the node. That secret decrypts the archive's keys and credentials in the node's log, and encrypts the \
+            access key from --credentials-file. (default: that of an installed node, or DATADIR/secret)
             """,
             valueName: "file"), completion: .file())
     var secretFile: String?
@@ -81,10 +79,7 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
                     "No recovery mode was specified. Add --force-new-cluster to recover from a surviving node's data, "
                         + "or --from-archive URL if no node is left")
             }
-            guard name == nil, !detached, !afterHole, secretFile == nil, !access.isGiven else {
-                throw ValidationError(
-                    "--name, --detached, --after-hole, --secret-file, --credentials-file, --key-file and --insecure need --from-archive")
-            }
+            guard name == nil else { throw ValidationError("--name needs --from-archive") }
             return
         }
         guard !forceNewCluster else { throw ValidationError("--from-archive always creates a new cluster; omit --force-new-cluster") }
@@ -96,14 +91,11 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
     func run() async throws {
         do throws(ToolError) {
             let dialogue = connection.dialogue(with: confirmation)
-            if let fromArchive, let name {
-                try await RecoverArchiveJob(
-                    from: fromArchive, access, as: name, in: directory, secretFile: secretFile, isDetached: detached,
-                    isAfterHole: afterHole, isDryRun: dialogue.isDryRun
-                ).run(in: dialogue)
-            } else {
-                try await RecoverNodeJob(in: directory).run(in: dialogue)
-            }
+            var request = RecoverRequest(directory: directory)
+            if let fromArchive, let name { request.source = (fromArchive, name) }
+            (request.access, request.secretFile) = (access, secretFile)
+            (request.isDetached, request.isAfterHole, request.isForced) = (detached, afterHole, force)
+            try await RecoverJob(request, isDryRun: dialogue.isDryRun).run(in: dialogue)
         } catch {
             error.report(as: connection.output)
             throw ExitCode(error.code.exitCode)

@@ -1,4 +1,5 @@
 import Common
+import DataRecovery
 import LogFormat
 import LogStore
 import Logging
@@ -17,7 +18,8 @@ struct ForcedCluster: Sendable {
 
     /// - Parameter log: the node's log, which is not started.
     /// - Returns: whether the log was changed. It is stopped then, and must be opened again.
-    /// - Throws: ``NodeError`` if the log is empty, the cluster has a majority, a member refuses this data directory, or the log cannot be written.
+    /// - Throws: ``NodeError`` if the log is empty, the cluster has a majority, a member refuses this data directory, the archive
+    ///   cannot be read, or the log cannot be written.
     func carryOut(on log: Log) async throws -> Bool {
         let recovered = log.recovered
         guard let state = recovered.state else {
@@ -45,15 +47,26 @@ struct ForcedCluster: Sendable {
                     + "kingbus-ctl recover --force-new-cluster \(ShellText.word(log.directory))",
                 exitCode: 64)
         }
-        do throws(LogError) { try log.forceNewCluster() } catch { throw NodeError("--force-new-cluster failed: \(error)") }
         log.stop()
+        var request = RecoverRequest(directory: log.directory)
+        request.secretFile = configuration.secretFile
+        let plan: RecoverPlan
+        do {
+            plan = try await NIOThreadPool.singleton.runIfActive { [request] in
+                let plan = try RecoverPlan(request)
+                try plan.carryOut()
+                return plan
+            }
+        } catch let error as ToolError { throw NodeError("--force-new-cluster failed: \(error)") }
         logger.warning(
             "this node continues as the only member of a new cluster. Transactions that only the former members have stored are missing, unless the upstream still has them",
             metadata: [
-                "former_members": "\(others.map(\.name).joined(separator: ","))", "last_entry": "\(state.index)", "term": "\(state.term)",
-                "executed": "\(state.executed)",
+                "former_members": "\(others.map(\.name).joined(separator: ","))", "last_entry": "\(plan.state.index)", "term": "\(plan.state.term)",
+                "executed": "\(plan.state.executed)", "from_archive": "\(plan.taken)", "abandoned": "\(plan.givenUp)",
             ])
-        if state.settings.archive != nil { logger.warning("the archive is paused until you run kingbus-ctl archive resume") }
+        if plan.state.settings.archive != nil, plan.state.settings.failover.servers.isEmpty {
+            logger.warning("the archive is paused until you run kingbus-ctl archive resume")
+        }
         return true
     }
 

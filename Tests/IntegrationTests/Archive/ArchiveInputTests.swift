@@ -160,7 +160,8 @@ extension IntegrationTests {
             #expect(archive.segmentCount == (segments == 1 ? 0 : 2))
 
             let again = try await restore(written, "--yes").result
-            #expect(again.status == .code(1) && again.errors.contains("not empty"))
+            #expect(again.status == .code(0) && again.text.contains("already"), "\(again.text) \(again.errors)")
+            #expect(try StoredLog(directory: path).recovered().state == state)
         }
 
         @Test func `a restore ends before a hole, and says so`() async throws {

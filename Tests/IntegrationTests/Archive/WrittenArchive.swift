@@ -21,12 +21,15 @@ struct WrittenArchive {
 
     /// - Parameters:
     ///   - hasPieces: whether the last segment is stored.
+    ///   - settings: those of the log, from its first segment on.
+    ///   - uncommitted: how many of the last entries the data directory does not know to be committed.
     ///   - end: appends more entries to the last segment.
-    init(segments: UInt64, place: ArchivePlace? = nil, hasPieces: Bool = true, end: (SampleDirectory) throws -> Void = { _ in }) throws {
+    init(segments: UInt64, place: ArchivePlace? = nil, hasPieces: Bool = true, settings: ClusterSettings? = nil, uncommitted: UInt64 = 0, end: (SampleDirectory) throws -> Void = { _ in }) throws {
         directory = try SampleDirectory { log in
             // A restore would try the member's address.
             let member = Member(name: "n1", incarnation: 5, role: .voter, peerAddress: "", mysqlAddress: "", adminAddress: "")
             try log.append(.membership, Membership(members: [member]).encoded())
+            if let settings { try log.append(.settings, settings.encoded()) }
             try log.append(.events, SampleDirectory.description)
             for number in 1...segments * 3 {
                 if number > 1, number % 3 == 1 { try log.appendSegment() }
@@ -38,7 +41,7 @@ struct WrittenArchive {
             }
             try end(log)
         }
-        try directory.write(commit: directory.lastIndex)
+        try directory.write(commit: directory.lastIndex - uncommitted)
         self.place = try place ?? ArchivePlace()
         let keys = try self.place.keyFile.map { try ArchiveKeys(keyFile: [UInt8](Data(contentsOf: URL(filePath: $0)))) }
         store = ArchiveStore(store: try StoreURL(parsing: self.place.url).open(StoreOptions()), keys: keys ?? .none)

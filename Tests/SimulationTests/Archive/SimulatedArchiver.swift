@@ -109,6 +109,7 @@ final class SimulatedArchiver: ArchiveHost, @unchecked Sendable {  // The simula
     // MARK: - ArchiveHost
 
     var log: Log { consensus.log }
+    var generations: GenerationWatch { consensus.generations }
 
     var snapshot: CommittedLog.Snapshot {
         var snapshot = consensus.committed.snapshot

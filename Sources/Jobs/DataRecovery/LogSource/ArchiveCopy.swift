@@ -50,7 +50,7 @@ package struct ArchiveCopy: Sendable {
     func restore(as name: String, in directory: String, secretFile: String, login: LogSource.Login) throws(ToolError) {
         var archive = cluster.found
         if let credentials, let url = try? StoreURL(parsing: archive.url).completed(by: credentials) { archive.url = "\(url)" }
-        var settings = RecoveredSettings(cluster.state.settings, archive: archive, isDetached: true, at: UInt64(time(nil))).settings
+        var settings = RecoveredSettings(cluster.state, archive: archive, isDetached: true, at: UInt64(time(nil))).settings
         (settings.retainBytes, settings.retainAge, settings.consumers) = (nil, nil, [])
         do {
             let sealer = try Sealer(file: secretFile)

@@ -17,6 +17,8 @@ struct InstalledNode {
 
     init(cluster: String, prefix: String) { (self.cluster, self.prefix) = (cluster, prefix) }
 
+    var secretFile: String { "\(prefix)/etc/kingbus/\(cluster)/secret" }
+
     /// An installation with a prefix has no service.
     var startCommand: String {
         prefix.isEmpty

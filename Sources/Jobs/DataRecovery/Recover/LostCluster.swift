@@ -1,7 +1,6 @@
 import Archive
 import BinlogInput
 import Common
-import Glibc
 import LogFormat
 import LogStore
 
@@ -26,22 +25,24 @@ struct LostCluster: Sendable {
     /// The archive as the new cluster takes it over.
     let found: ArchiveSettings
     /// The last closed segment, and the pieces after it.
-    private let segments: [Segment]
+    let segments: [Segment]
 
     /// Lists the archive, and reads its last segment.
     ///
     /// - Parameter isAfterHole: whether to begin with the last pieces, whatever is before them.
-    init(in store: ArchiveStore, isAfterHole: Bool) throws(ToolError) {
-        try self.init(in: store) { catalog throws(ArchiveError) in
+    init(in store: ArchiveStore, timeline: Timeline? = nil, isAfterHole: Bool) throws(ToolError) {
+        try self.init(in: store, timeline: timeline) { catalog throws(ArchiveError) in
             if isAfterHole, let end = try catalog.openEndAfterHole() { end } else { try catalog.openEnd() }
         }
     }
 
     /// - Parameters:
+    ///   - chosen: nil for the timeline that all tools read.
     ///   - advisesRecover: whether hints are for a user of `recover`.
     ///   - findEnd: chooses the segments that are restored.
-    init(in store: ArchiveStore, advisesRecover: Bool = true, findEnd: (ArchiveCatalog) throws(ArchiveError) -> OpenEnd) throws(ToolError) {
-        let catalog = ArchiveCatalog(store, timeline: try store.timelineOfURL())
+    init(in store: ArchiveStore, timeline chosen: Timeline? = nil, advisesRecover: Bool = true, findEnd: (ArchiveCatalog) throws(ArchiveError) -> OpenEnd) throws(ToolError) {
+        let chosen = if let chosen { chosen } else { try store.timelineOfURL() }
+        let catalog = ArchiveCatalog(store, timeline: chosen)
         let end: OpenEnd
         do throws(ArchiveError) {
             end = try findEnd(catalog)
@@ -126,24 +127,13 @@ struct LostCluster: Sendable {
     /// The transactions before the archive's first segment, with those that the upstream had purged before the first contact.
     var purged: GTIDSet { found.purged.union(state.lost).subtracting(state.skipped) }
 
-    /// The settings that the new cluster gets.
-    func settings(isDetached: Bool, login: RecoveredLogin) -> RecoveredSettings {
-        var archive = found
-        archive.url = login.completedURL ?? found.url
-        return RecoveredSettings(
-            state.settings, archive: archive, isDetached: isDetached, sealedCredentials: login.sealed, at: UInt64(time(nil)))
-    }
-
     /// Makes the data directory of the new cluster's only member.
-    func restore(as name: String, in directory: String, _ restored: RecoveredSettings) throws(ToolError) {
-        try restore(as: name, in: directory, restored.settings, endsFormerMembers: !restored.isDetached)
-    }
-
+    ///
     /// - Parameter endsFormerMembers: whether members of the old cluster end when they reach the new node.
     func restore(as name: String, in directory: String, _ settings: ClusterSettings, endsFormerMembers: Bool) throws(ToolError) {
         do throws(LogError) {
             try Log.restore(
-                segments.map { Log.RestoredSegment(firstIndex: $0.firstIndex, file: $0.file) }, in: directory,
+                segments.map(Log.RestoredSegment.init), in: directory,
                 options: LogOptions(name: name),
                 endsFormerMembers: endsFormerMembers
             ) { _ in settings }

@@ -4,50 +4,90 @@ import Job
 import LogFormat
 import Terminal
 
-/// What `recover --from-archive` prints.
+/// What `recover` prints.
 struct RecoverReport {
-    let cluster: LostCluster
-    let restored: RecoveredSettings
-    let login: RecoveredLogin
-    let name: String
-    let directory: String
-    /// The option `--secret-file`.
-    let secretFile: String?
+    let plan: RecoverPlan
     /// The names of the old members at whose addresses something answers.
     let answering: Set<String>
-    /// Whether the archive was read with keys.
-    let hasKeys: Bool
 
-    private var settings: ClusterSettings { restored.settings }
+    private var settings: ClusterSettings { plan.restored.settings }
+    private var directory: String { plan.request.directory }
+    private var isDetached: Bool { plan.request.isDetached }
+    /// Nil if nothing is taken from the archive.
+    private var cluster: LostCluster? { plan.advance?.cluster }
+    /// The node's own last entry shows which of several directories is the newest.
+    private var lastEntry: LogState { plan.request.source == nil ? plan.node?.state ?? plan.state : plan.state }
+    private var transactions: GTIDSet { cluster?.transactions ?? plan.state.executed }
 
     var text: String {
-        let state = cluster.state
-        var table = Table(["timeline", "\(cluster.timeline)"])
-        table.add(["last commit", cluster.lastCommit.map(Wording.time) ?? Wording.absent])
-        table.add(["last entry", "\(state.index) of term \(state.term)"])
-        table.add(["transactions", Wording.set("\(cluster.transactions)")])
-        let purged = cluster.purged
-        for (label, set) in [("purged", purged), ("missing", cluster.missing), ("skipped", state.skipped)] where !set.isEmpty {
-            table.add([label, "\(set)"])
+        var table = Table(["node", plan.name])
+        if let cluster {
+            table.add(["timeline", "\(cluster.timeline)"])
+            table.add(["last commit", cluster.lastCommit.map(Wording.time) ?? Wording.absent])
         }
-        if let run = state.openRun { table.add(["incomplete", run.gtid.map { "\($0)" } ?? Wording.absent]) }
-        table.add(["old members", state.membership.members.map(\.name).joined(separator: ", ")])
-        table.add(["upstream", state.settings.upstream.urls.isEmpty ? "none" : state.settings.upstream.urls.joined(separator: " ")])
-        let whole = "The archive has all of these transactions\(purged.isEmpty ? "" : " except the purged ones"). "
-        let explanation =
-            restored.isDetached
-            ? "With --detached, the new cluster has no upstream and no registered servers. It serves these transactions, and never "
-                + "writes to the archive."
-            : (cluster.earlierHoles.isEmpty ? whole : "") + "Kingbus reads later transactions from the upstream, if its binlogs have them."
+        table.add(["last entry", "\(lastEntry.index) of term \(lastEntry.term)"])
+        table.add(["transactions", Wording.set("\(transactions)")])
+        if plan.node != nil, plan.archiveURL != nil { table.add(["from archive", Wording.set("\(plan.taken)")]) }
+        let sets = [("purged", cluster?.purged), ("missing", cluster?.missing), ("skipped", cluster?.state.skipped), ("abandoned", plan.givenUp)]
+        for case (let label, let set?) in sets where !set.isEmpty { table.add([label, "\(set)"]) }
+        if let run = plan.state.openRun { table.add(["incomplete", run.gtid.map { "\($0)" } ?? Wording.absent]) }
+        let names = others.map { "\($0.name) (\($0.peerAddress)\(answering.contains($0.name) ? ", reachable" : ""))" }
+        table.add([plan.node == nil ? "old members" : "other members", names.isEmpty ? "none" : names.joined(separator: ", ")])
+        let urls = plan.state.settings.upstream.urls
+        table.add(["upstream", urls.isEmpty ? "none" : urls.joined(separator: " ")])
         return table.text + ([explanation] + warnings.map { "Warning: " + $0 }).map { "\n" + Wording.paragraph($0) }.joined()
     }
 
+    private var others: [Member] { plan.node?.others ?? plan.state.membership.members }
+
+    private var explanation: String {
+        guard !plan.isDone else { return "\(plan.name) is already the only member of its new cluster. Nothing was changed." }
+        var sentences = [origin]
+        if plan.node?.isRunning == true { sentences.append("kingbus-node is still running on this data directory; stop it first.") }
+        guard !isDetached else {
+            return (sentences + [
+                "With --detached, the new cluster has no upstream and no registered servers. It serves these transactions, and never writes to the archive."
+            ]).joined(separator: " ")
+        }
+        sentences.append(
+            "Kingbus reads later transactions from \(settings.failover.servers.isEmpty ? "the upstream" : "the newest server"), if its "
+                + "binlogs have them. If not, they are lost, and the loss can include commits that a semi-sync primary confirmed to its clients.")
+        if plan.state.openRun != nil { sentences.append("The incomplete transaction will be discarded, and read again from its start.") }
+        return sentences.joined(separator: " ")
+    }
+
+    /// What is taken from where.
+    private var origin: String {
+        let archive = "The archive \(plan.archiveURL ?? "")"
+        guard let advance = plan.advance else {
+            return "The node has all of these transactions." + (plan.archiveURL == nil ? "" : " \(archive) has nothing newer.")
+        }
+        switch advance.transfer {
+        case .extend(_, keepsEnd: false): return "\(archive) is newer than the node, so its end is appended to the node's log."
+        case .extend(_, keepsEnd: true):
+            return "\(archive) is newer than the node, and replaces the end of the node's log. That end stays in \(directory)/abandoned."
+        case .restore where plan.node != nil:
+            return "\(archive) is newer than the node, and replaces the node's log. That log moves to \(directory)/abandoned."
+        case .restore:
+            guard advance.cluster.earlierHoles.isEmpty else { return "\(archive) has these transactions." }
+            return "The archive has all of these transactions\(advance.cluster.purged.isEmpty ? "" : " except the purged ones")."
+        }
+    }
+
     var warnings: [String] {
+        guard !plan.isDone else { return [] }
         var warnings: [String] = []
-        for hole in cluster.earlierHoles {
+        if let failure = plan.logFailure {
+            warnings.append("the log in the data directory cannot be read, and moves to \(directory)/abandoned: \(failure.message).")
+        }
+        if let node = plan.node, case let lost = node.committed.stored.subtracting(plan.state.executed), !lost.isEmpty {
+            warnings.append("the archive is from a later recovery, which has abandoned \(lost). To use the node's log instead, add --force.")
+        }
+        if let failure = plan.archiveFailure { warnings.append("with --force, nothing is taken from the archive: \(failure.message).") }
+        for hole in cluster?.earlierHoles ?? [] {
             warnings.append("the archive has a gap\(hole.withGTIDs), and no binlog client can read past it: \(hole.cause).")
         }
-        if let hole = cluster.hole {
+        if let cluster, let hole = cluster.hole {
             let later: String =
                 cluster.hasLaterSegment
                 ? " To restore the newer transactions after the gap, add --after-hole. The gap then remains in the cluster log, and no "
@@ -55,27 +95,24 @@ struct RecoverReport {
                 : ""
             warnings.append("\(hole). The restore stops before this gap, and omits everything after it.\(later)")
         }
-        warnings += cluster.hidden.map {
-            "this timeline is missing \($0). To restore the other timeline, add timeline=\($0.timeline) to the URL."
+        warnings += plan.hidden.map {
+            cluster == nil
+                ? "the node is missing \($0). To restore that timeline into an empty directory, add timeline=\($0.timeline) to the URL."
+                : "this timeline is missing \($0). To restore the other timeline, add timeline=\($0.timeline) to the URL."
         }
-        if login.isTemporary {
+        if plan.login?.isTemporary == true {
             warnings.append("the S3 access key has a session token, so it will expire. Set a permanent key with kingbus-ctl archive set.")
         }
         if !answering.isEmpty {
-            warnings.append(
-                "something is listening at the addresses of \(answering.sorted().joined(separator: ", ")). If the old cluster is still "
-                    + "running, use --detached. Without that option, the primary would disconnect the two clusters in turn, and each "
-                    + "cluster would acknowledge commits that the other does not have."
-            )
+            let outcome: String =
+                settings.failover.awaitsClaim
+                ? "The new cluster changes nothing while the old one is running. For a copy, use --detached."
+                : "If the old cluster is still running, use --detached. Without that option, the primary would disconnect the two clusters "
+                    + "in turn, and each cluster would acknowledge commits that the other does not have."
+            warnings.append("something is listening at the addresses of \(answering.sorted().joined(separator: ", ")). \(outcome)")
         }
-        guard !restored.isDetached else { return warnings }
-        if let change = restored.waitingChange {
-            warnings.append(
-                "the primary \(change.former) was being replaced, and the archive does not show the outcome. The cluster reads from no "
-                    + "server until you have checked the servers.")
-        }
-        warnings += restored.droppedHooks.map { "a hook may not have run, and will not be retried: \($0.kind.rawValue) (\($0.message))." }
-        return warnings
+        guard !isDetached else { return warnings }
+        return warnings + plan.restored.droppedHooks.map { "a hook may not have run, and will not be retried: \($0.kind.rawValue) (\($0.message))." }
     }
 
     static func startSteps(of name: String, in directory: String, secretFile: String?) -> [String] {
@@ -93,43 +130,34 @@ struct RecoverReport {
 
     /// The name of the cluster would not lead to a detached copy.
     var nextSteps: [String] {
-        let cluster = restored.isDetached ? nil : InstalledNode(directory: directory)?.cluster
+        let cluster = isDetached ? nil : InstalledNode(directory: directory)?.cluster
         return unnamedSteps.map { $0.naming(cluster: cluster) }
     }
 
     private var unnamedSteps: [String] {
-        var steps = Self.startSteps(of: name, in: directory, secretFile: secretFile)
-        if let step = login.nextStep { steps.append(step) }
-        if case let commands = secretCommands, !commands.isEmpty {
+        var steps = Self.startSteps(of: plan.name, in: directory, secretFile: plan.request.secretFile)
+        if let step = plan.login?.nextStep { steps.append(step) }
+        if plan.request.foundSecretFile == nil || plan.node == nil, case let commands = secretCommands, !commands.isEmpty {
             steps.append((["If you created a new secret file, set the stored credentials again:"] + commands).joined(separator: "\n"))
         }
-        if hasKeys, settings.archive?.sealedKeys.isEmpty == true {
-            steps.append("The archive ends before the encryption key was set. Set it again: kingbus-ctl archive set --key-file FILE.")
+        if plan.request.access?.keyFile != nil, settings.archive?.sealedKeys.isEmpty == true {
+            steps.append("The log ends before the encryption key was set. Set it again: kingbus-ctl archive set --key-file FILE.")
         }
-        guard !restored.isDetached else {
-            return steps + ["Read from the new cluster, for example with kingbus-ctl pitr."]
-        }
-        if let primary = settings.failover.primary {
-            let check: String =
-                restored.waitingChange == nil
-                ? "If \(primary.server) is no longer the primary, run kingbus-ctl servers adopt NAME."
-                : "Each server is also in maintenance. Run kingbus-ctl maintenance off NAME for each, starting with the server that is or "
-                    + "should become the primary. Kingbus then completes the primary change; if that server is already writable, run "
-                    + "kingbus-ctl servers adopt NAME."
+        guard !isDetached else { return steps + ["Read from the new cluster, for example with kingbus-ctl pitr."] }
+        if settings.failover.awaitsClaim {
             steps.append(
-                "The cluster is in maintenance for 7 days, so it makes no changes to any MySQL server. Check kingbus-ctl servers list. "
-                    + "\(check) Then run kingbus-ctl maintenance off."
-            )
+                "The node watches for the old cluster for ten seconds, compares the servers, and then takes over. If kingbus-ctl status "
+                    + "shows recovery_waits after that, it also shows the command that continues.")
+        } else if settings.archive?.isDetached == false {
+            steps.append("Resume archiving: kingbus-ctl archive resume. If this cluster is only a copy, run kingbus-ctl archive off instead.")
         }
-        return steps + [
-            "Resume archiving: kingbus-ctl archive resume.", "Add the other nodes, with empty data directories.",
-        ]
+        return steps + ["Add the other nodes, with empty data directories."]
     }
 
     /// The commands that set everything that is encrypted with the secret.
     private var secretCommands: [String] {
         let archive = [
-            login.sealed == nil && settings.archive?.sealedCredentials.isEmpty == false ? " --credentials-file FILE" : "",
+            plan.login?.sealed == nil && settings.archive?.sealedCredentials.isEmpty == false ? " --credentials-file FILE" : "",
             settings.archive?.sealedKeys.isEmpty == false ? " --key-file FILE" : "",
         ].joined()
         let upstream = settings.upstream.sealedPassword.isEmpty || settings.failover.primary != nil ? [] : settings.upstream.urls
@@ -144,7 +172,7 @@ struct RecoverReport {
     }
 
     var doneText: String {
-        var text = Wording.paragraph("\(name) is the only member of a new cluster in \(directory). Next steps:") + "\n"
+        var text = Wording.paragraph("\(plan.name) is the only member of a new cluster in \(directory). Next steps:") + "\n"
         for (number, step) in nextSteps.enumerated() {
             let lines = step.split(separator: "\n")
             text += Wording.paragraph("\(number + 1). \(lines[0])", others: "   ")
@@ -156,17 +184,29 @@ struct RecoverReport {
 
     /// The report as `--output json` prints it.
     struct Result: Encodable {
+        struct Member: Encodable {
+            var name: String
+            var peer: String
+            /// Whether something answers at its address.
+            var answers: Bool
+        }
+
         var node: String
-        var timeline: String
+        var timeline: String?
         var lastCommit: String?
         var lastTerm: UInt64
         var lastIndex: UInt64
         var gtidSet: String
+        /// What the node gets from the archive.
+        var archiveGTIDSet: String
+        /// What only the node had, and the new cluster lacks.
+        var abandonedGTIDSet: String
         var purgedGTIDSet: String
         var missingGTIDSet: String
         var skippedGTIDSet: String
         var incompleteGTID: String?
         var hole: String?
+        var otherMembers: [Member]
         var detached: Bool
         var warnings: [String]
         var nextSteps: [String]
@@ -178,6 +218,9 @@ struct RecoverReport {
             case lastTerm = "last_term"
             case lastIndex = "last_index"
             case gtidSet = "gtid_set"
+            case archiveGTIDSet = "archive_gtid_set"
+            case abandonedGTIDSet = "abandoned_gtid_set"
+            case otherMembers = "other_members"
             case purgedGTIDSet = "purged_gtid_set"
             case missingGTIDSet = "missing_gtid_set"
             case skippedGTIDSet = "skipped_gtid_set"
@@ -187,12 +230,13 @@ struct RecoverReport {
     }
 
     func result(isDone: Bool) -> Result {
-        let state = cluster.state
-        return Result(
-            node: name, timeline: "\(cluster.timeline)", lastCommit: cluster.lastCommit.map(Wording.time), lastTerm: state.term,
-            lastIndex: state.index, gtidSet: "\(cluster.transactions)", purgedGTIDSet: "\(cluster.purged)",
-            missingGTIDSet: "\(cluster.missing)", skippedGTIDSet: "\(state.skipped)", incompleteGTID: state.openRun?.gtid.map { "\($0)" },
-            hole: (cluster.hole ?? cluster.earlierHoles.first?.cause)?.description, detached: restored.isDetached, warnings: warnings,
-            nextSteps: nextSteps, done: isDone)
+        Result(
+            node: plan.name, timeline: cluster.map { "\($0.timeline)" }, lastCommit: cluster?.lastCommit.map(Wording.time),
+            lastTerm: lastEntry.term, lastIndex: lastEntry.index, gtidSet: "\(transactions)", archiveGTIDSet: "\(plan.taken)",
+            abandonedGTIDSet: "\(plan.givenUp)", purgedGTIDSet: "\(cluster?.purged ?? GTIDSet())",
+            missingGTIDSet: "\(cluster?.missing ?? GTIDSet())", skippedGTIDSet: "\(plan.state.skipped)",
+            incompleteGTID: plan.state.openRun?.gtid.map { "\($0)" }, hole: (cluster?.hole ?? cluster?.earlierHoles.first?.cause)?.description,
+            otherMembers: others.map { .init(name: $0.name, peer: $0.peerAddress, answers: answering.contains($0.name)) },
+            detached: isDetached, warnings: warnings, nextSteps: nextSteps, done: isDone)
     }
 }

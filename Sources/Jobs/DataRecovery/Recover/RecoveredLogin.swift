@@ -6,7 +6,7 @@ import ObjectStore
 
 /// How a restored cluster logs in to the store: in the way that the user has named for the restore. The archived key may be revoked by now, or
 /// allow more than a copy should.
-struct RecoveredLogin {
+struct RecoveredLogin: Sendable {
     /// The new value of ``ArchiveSettings/sealedCredentials``; nil if the archived one stays.
     private(set) var sealed: [UInt8]? = []
     /// The URL with the region and the endpoint of the credentials file, which the node does not get; nil without such a file.
@@ -26,9 +26,9 @@ struct RecoveredLogin {
     init(
         _ credentials: StoreCredentials?, at url: String, archived: ArchiveSettings?, isDetached: Bool, secretFile: String?
     ) throws(ToolError) {
+        let isSame = !isDetached && archived?.isAt(url) == true
         guard let url = try? StoreURL(parsing: url), case .s3 = url.place else { return }
         completedURL = credentials.flatMap { try? url.completed(by: $0) }?.description
-        let isSame = !isDetached && archived.flatMap { try? StoreURL(parsing: $0.url) }?.isSamePlace(as: url) == true
         if let credentials {
             do throws(NodeError) {
                 let sealer: Sealer

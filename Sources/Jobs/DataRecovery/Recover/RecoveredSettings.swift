@@ -1,40 +1,54 @@
 import LogFormat
 
-/// The settings of a cluster that is restored from its archive.
+/// The settings of a recovered cluster.
 ///
-/// The archive lacks the last moments of the lost cluster, in which the primary may have changed. So nothing in the archived settings may make
-/// the new cluster change a server or run a hook before a person has looked at the servers.
-struct RecoveredSettings {
-    private static let maintenanceReason = "the cluster was restored from its archive"
-
+/// Its log may lack the last moments of the lost cluster, in which the primary may have changed, and that cluster may still run. So a cluster
+/// with registered servers gets a new generation. It changes no server until it has claimed that generation.
+struct RecoveredSettings: Sendable {
     private(set) var settings: ClusterSettings
-    /// Whether the cluster has forgotten the upstream and the registered servers.
-    let isDetached: Bool
     /// The events whose hooks had not ended. They are not run again.
-    let droppedHooks: [HistoryEvent]
-    /// The change of the primary that had begun and now waits; nil if there is none.
-    private(set) var waitingChange: PrimaryStep?
+    private(set) var droppedHooks: [HistoryEvent] = []
+    /// False for a node's own log without registered servers, which needs no other settings.
+    let isChanged: Bool
 
     /// - Parameters:
-    ///   - archived: the settings at the end of the archive.
-    ///   - found: the archive as its objects show it. The options and secrets of `archived` are kept.
-    ///   - sealedCredentials: replace those of `archived`; nil keeps them.
+    ///   - state: the end of the recovered log.
+    ///   - found: the archive as its objects show it, if the log's end comes from there. The log's options and secrets are kept.
+    ///   - login: nil keeps the log's credentials.
+    ///   - isDetached: whether the cluster forgets the upstream and the registered servers.
+    ///   - seen: the highest generation outside the recovered log.
     ///   - now: seconds since 1970.
-    init(_ archived: ClusterSettings, archive found: ArchiveSettings, isDetached: Bool, sealedCredentials: [UInt8]? = nil, at now: UInt64) {
-        settings = archived
-        self.isDetached = isDetached
-        droppedHooks = archived.history.awaitingHook
-        // An older release may have written the archive. The only member runs this release.
+    init(
+        _ state: LogState, archive found: ArchiveSettings?, login: RecoveredLogin? = nil, isDetached: Bool, after seen: Generation = .first,
+        at now: UInt64
+    ) {
+        settings = state.settings
+        let failover = settings.failover
+        isChanged = found != nil || login != nil || isDetached || !failover.servers.isEmpty || seen > failover.generation
+        guard isChanged else { return }
+        // An older release may have written the log. The only member runs this release.
         settings.raiseFeatureLevel(to: .oldestWritten)
+        droppedHooks = settings.history.awaitingHook
         for event in droppedHooks {
-            _ = settings.history.endHook(of: event.number, failure: isDetached ? nil : "not retried after a restore")
+            _ = settings.history.endHook(of: event.number, failure: isDetached ? nil : "not retried after a recovery")
         }
-        adopt(found)
-        if let sealedCredentials { settings.archive?.sealedCredentials = sealedCredentials }
-        if isDetached { detach() } else { holdServers(at: now) }
-        let noted = HistoryEvent(.member, Self.maintenanceReason + (isDetached ? ", without its upstream and servers" : ""))
+        if let found { adopt(found) }
+        if let url = login?.completedURL { settings.archive?.url = url }
+        if let sealed = login?.sealed { settings.archive?.sealedCredentials = sealed }
+        settings.archive?.pause = .newCluster
+        if isDetached {
+            // Nodes of a recovered cluster never ask a proxy to go back to a lower epoch.
+            if !failover.servers.isEmpty { keep(failover.generation, at: state) }
+            detach()
+        } else if !failover.servers.isEmpty {
+            begin(Generation(after: max(seen, failover.recovery?.generation ?? .first), at: now, random: .random(in: 0 ... .max)), at: state)
+        } else if seen > failover.generation {
+            // The tools would not choose a timeline of a lower generation.
+            keep(seen, at: state)
+        }
+        let source = found == nil ? "recovered from the log of one node" : "restored from its archive"
         let before = settings
-        settings.addEvent(noted)
+        settings.addEvent(HistoryEvent(.member, "the cluster was \(source)" + (isDetached ? ", without its upstream and servers" : "")))
         settings.recordChanges(since: before, at: now * 1000, by: "")
     }
 
@@ -43,12 +57,30 @@ struct RecoveredSettings {
         (archive.url, archive.timelines, archive.isTimelineStored) = (found.url, found.timelines, true)
         (archive.floor, archive.purged, archive.archivedBelow) = (found.floor, found.purged, found.archivedBelow)
         (archive.segmentCount, archive.byteCount) = (found.segmentCount, found.byteCount)
-        (archive.pause, archive.isDetached) = (.newCluster, isDetached)
         settings.archive = archive
+    }
+
+    private mutating func begin(_ generation: Generation, at state: LogState) {
+        let failover = settings.failover
+        settings.raiseFeatureLevel(to: .nine)
+        if let primary = failover.primary { _ = settings.keepPrimary(at: primary.since) }
+        let forkIndex = failover.awaitsClaim ? failover.recovery?.forkIndex : nil
+        var recovery = Recovery(generation: generation, former: failover.generation, forkIndex: forkIndex ?? state.index)
+        recovery.setFormerMembers(of: state)
+        settings.failover.recovery = recovery
+    }
+
+    /// Continues a generation, with nothing to claim and no former member to call.
+    private mutating func keep(_ generation: Generation, at state: LogState) {
+        settings.raiseFeatureLevel(to: .nine)
+        var recovery = Recovery(generation: generation, former: generation, forkIndex: state.index)
+        recovery.stage = .claimed
+        settings.failover.recovery = recovery
     }
 
     /// Removes the addresses, too. A stopped upstream is still asked for the definitions of tables, and one command would start it.
     private mutating func detach() {
+        settings.archive?.isDetached = true
         for server in settings.failover.servers where server.name != settings.failover.primary?.server {
             _ = settings.unregister(server.name)
         }
@@ -60,18 +92,5 @@ struct RecoveredSettings {
             (settings.drill[name].everySeconds, settings.drill[name].maxAgeSeconds) = (nil, nil)
         }
         settings.drill.heldSince = nil
-    }
-
-    /// Maintenance of the cluster does not stop a change of the primary that has begun. Maintenance of each server does.
-    private mutating func holdServers(at now: UInt64) {
-        guard let primary = settings.failover.primary else { return }
-        _ = settings.keepPrimary(at: primary.since)
-        if settings.failover.openPrimary == nil { waitingChange = primary }
-        for name in [""] + (waitingChange == nil ? [] : settings.failover.servers.map(\.name)) {
-            settings.failover.begin(
-                Maintenance(
-                    server: name, since: max(now, primary.since + 1), until: now + Maintenance.maxSeconds, reason: Self.maintenanceReason,
-                    epoch: !name.isEmpty ? 0 : waitingChange == nil ? primary.epoch : primary.epoch - 1))
-        }
     }
 }

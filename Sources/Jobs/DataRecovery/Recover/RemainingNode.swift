@@ -1,6 +1,5 @@
 import Common
 import Glibc
-import Job
 import LogFormat
 import LogStore
 import NIOCore
@@ -8,41 +7,83 @@ import NIOPosix
 import Networking
 
 /// A node that is to continue without the other members, as its data directory shows it.
-struct RemainingNode {
-    let directory: String
-    private let recovered: RecoveredLog
-    private let state: LogState
-    /// The names of members at whose addresses something answers.
-    private var answering: Set<String> = []
+struct RemainingNode: Sendable {
+    let recovered: RecoveredLog
+    let state: LogState
+    /// Whether an interrupted restore has begun to replace this log.
+    let isBeingReplaced: Bool
+    private let log: StoredLog
 
     /// Reads the data directory, and changes nothing in it.
-    init(_ typed: String) throws(ToolError) {
-        directory = typed.count > 1 && typed.hasSuffix("/") ? String(typed.dropLast()) : typed
-        do throws(LogError) { recovered = try StoredLog(directory: directory).recovered() } catch { throw ToolError(dataDirectory: error) }
-        guard let state = recovered.state else { throw ToolError(.failure, "\(directory): the node has no log yet") }
+    ///
+    /// - Throws: ``ToolError``: `usage` if it has no log; `damaged` if no node can start on its log.
+    init(_ directory: String, replacement: Replacement? = nil) throws(ToolError) {
+        do throws(LogError) {
+            let replaced = try StoredLog.replacedByRestore(in: directory)
+            log = if let replaced { replaced } else { try StoredLog(directory: directory) }
+            isBeingReplaced = replaced != nil
+        } catch { throw ToolError(dataDirectory: error, code: .usage) }
+        if case .admitted = replacement?.stage { throw ToolError(.usage, "\(directory): the node has given up its log to join a newer cluster") }
+        do throws(LogError) { recovered = try log.recovered() } catch {
+            throw ToolError(dataDirectory: error, code: error.code == .corruption ? .damaged : .failure)
+        }
+        guard let state = recovered.state else { throw ToolError(.usage, "\(directory): the node has no log yet") }
         self.state = state
     }
 
     var name: String { recovered.identity.name }
 
-    private var others: [Member] {
+    /// The last state that the node knows to be committed.
+    var committed: LogState { recovered.committedState ?? state }
+
+    var others: [Member] {
         state.membership.members.filter { $0.name != name || $0.incarnation != recovered.identity.incarnation }
     }
 
-    /// Whether the node is the only member of a new cluster already.
-    var isDone: Bool { others.isEmpty && !recovered.formerMembers.isEmpty }
-
     /// Whether a process uses the directory.
-    private var isRunning: Bool {
-        do throws(LogError) { try Log.checkIsFree(directory: directory) } catch { return error.code == .locked }
+    var isRunning: Bool {
+        do throws(LogError) { try Log.checkIsFree(directory: log.path) } catch { return error.code == .locked }
         return false
     }
 
-    /// Finds out which members still run. If the directory is a copy, the node itself can be one of them.
-    mutating func findAnswering() async {
-        guard !isDone else { return }
-        answering = await Self.answering(of: isRunning ? others : state.membership.members)
+    /// Whether the node is the only member of a new cluster already, and a recovery has nothing to add.
+    ///
+    /// A node that has run since its recovery needs another generation: it may be a backup, whose original has claimed this one.
+    ///
+    /// - Parameter seen: the highest generation outside its log.
+    func isRecovered(above seen: Generation, isDetached: Bool) throws(ToolError) -> Bool {
+        let (failover, upstream) = (state.settings.failover, state.settings.upstream)
+        guard others.isEmpty, !recovered.formerMembers.isEmpty else { return false }
+        if isDetached { return failover.servers.isEmpty && upstream.urls.isEmpty && state.settings.archive?.isDetached != false }
+        guard !failover.servers.isEmpty else { return seen <= failover.generation }
+        guard failover.awaitsClaim, failover.recovery?.generation ?? .first > seen, let term = recovered.termRuns.last else { return false }
+        return try header(of: term.firstIndex)?.kind == .membership
     }
+
+    // MARK: - Entries
+
+    /// Whether the log has a segment that begins with the same state.
+    func hasBeginning(of segment: Segment) -> Bool {
+        log.segments.first { $0.firstIndex == segment.firstIndex }.flatMap { StoredLog.startState(ofSegment: $0.path) }?.chain
+            == segment.startState.chain
+    }
+
+    /// Nil if the log does not have the entry.
+    func header(of index: UInt64) throws(ToolError) -> EntryHeader? {
+        index > state.index ? nil : try header(inSegmentHolding: index) { $0.index == index }
+    }
+
+    /// The first matching entry of a segment.
+    func header(inSegmentHolding index: UInt64, where matches: (EntryHeader) -> Bool) throws(ToolError) -> EntryHeader? {
+        guard index <= state.index, let file = log.segments.last(where: { $0.firstIndex <= index }) else { return nil }
+        do throws(LogError) {
+            var reader = SegmentReader(segment: try .reading(try RealFileSystem().open(file.path, .read), firstIndex: file.firstIndex, contents: nil))
+            while let header = try reader.nextEntry(through: state.index) { if matches(header) { return header } }
+            return nil
+        } catch { throw ToolError(dataDirectory: error) }
+    }
+
+    // MARK: - The host
 
     /// The names of the members at whose addresses something answers.
     static func answering(of asked: [Member]) async -> Set<String> {
@@ -61,17 +102,6 @@ struct RemainingNode {
         }
     }
 
-    /// What to consider before the node continues alone; nil if no member answers.
-    var warning: String? {
-        guard !answering.isEmpty else { return nil }
-        return
-            "something is listening at the addresses of \(answering.sorted().joined(separator: ", ")). If these nodes are still running, "
-            + "continue only if this data directory is a copy for a separate cluster. If it is not, the old and the new cluster can "
-            + "store different transactions."
-    }
-
-    // MARK: - Changing
-
     /// - Throws: ``ToolError`` if a node runs in the directory, or would not be able to use the files that this process creates.
     static func checkIsFree(_ directory: String) throws(ToolError) {
         var status = stat()
@@ -83,95 +113,14 @@ struct RemainingNode {
         }
         do throws(LogError) { try Log.checkIsFree(directory: directory) } catch { throw ToolError(dataDirectory: error) }
     }
-
-    func forceNewCluster() throws(ToolError) {
-        do throws(LogError) {
-            let options = LogOptions(name: name)
-            let log = try Log.open(directory: directory, options: options)
-            try log.forceNewCluster()
-            log.stop()
-            // The node gets its new identity when the directory is opened.
-            try Log.open(directory: directory, options: options).stop()
-        } catch { throw ToolError(dataDirectory: error) }
-    }
-
-    // MARK: - Showing
-
-    var text: String {
-        var table = Table(["node", name])
-        table.add(["last entry", "\(state.index) of term \(state.term)"])
-        table.add(["transactions", Wording.set("\(state.executed)")])
-        if let run = state.openRun { table.add(["incomplete", run.gtid.map { "\($0)" } ?? Wording.absent]) }
-        let names = others.map { "\($0.name) (\($0.peerAddress)\(answering.contains($0.name) ? ", reachable" : ""))" }
-        table.add(["other members", names.isEmpty ? "none" : names.joined(separator: ", ")])
-        return table.text + "\n" + Wording.paragraph(explanation) + (warning.map { "\n" + Wording.paragraph("Warning: " + $0) } ?? "")
-    }
-
-    private var explanation: String {
-        guard !isDone else { return "\(name) is already the only member of its new cluster. Nothing was changed." }
-        var text =
-            "The node has all of these transactions. The other members may have stored and acknowledged later transactions. If the "
-            + "upstream still has them, Kingbus reads them from there. If not, they are lost, and the loss can include commits that "
-            + "a semi-sync primary confirmed to its clients."
-        if isRunning { text += " kingbus-node is still running on this data directory; stop it first." }
-        if state.openRun != nil { text += " The incomplete transaction will be discarded, and read again from its start." }
-        if let url = state.settings.archive?.url { text += " The new cluster reads the archive \(url), but does not write to it yet." }
-        return text
-    }
-
-    private static let archiveAdvice =
-        "Archiving is paused. If this cluster replaces the former cluster, run kingbus-ctl archive resume. If this cluster is only "
-        + "a copy, run kingbus-ctl archive off."
-
-    var nextSteps: String {
-        Wording.paragraph(
-            "\(name) is the only member of a new cluster. Start kingbus-node with this data directory, and add nodes with empty data "
-                + "directories. Never start the former members with their old data."
-                + (state.settings.archive?.isDetached != false ? "" : " " + Self.archiveAdvice))
-    }
-
-    /// The node as `--output json` prints it.
-    struct Result: Encodable {
-        struct Member: Encodable {
-            var name: String
-            var peer: String
-            /// Whether something answers at its address.
-            var answers: Bool
-        }
-
-        var node: String
-        var lastTerm: UInt64
-        var lastIndex: UInt64
-        var gtidSet: String
-        var incompleteGTID: String?
-        var otherMembers: [Member]
-        /// Whether the node is the only member of a new cluster.
-        var done: Bool
-
-        enum CodingKeys: String, CodingKey {
-            case node, done
-            case lastTerm = "last_term"
-            case lastIndex = "last_index"
-            case gtidSet = "gtid_set"
-            case incompleteGTID = "incomplete_gtid"
-            case otherMembers = "other_members"
-        }
-    }
-
-    func result(isDone: Bool) -> Result {
-        Result(
-            node: name, lastTerm: state.term, lastIndex: state.index, gtidSet: "\(state.executed)",
-            incompleteGTID: state.openRun?.gtid.map { "\($0)" },
-            otherMembers: others.map { .init(name: $0.name, peer: $0.peerAddress, answers: answering.contains($0.name)) }, done: isDone)
-    }
 }
 
 extension ToolError {
-    /// The error for a node's data directory. Damage is a plain failure here.
-    package init(dataDirectory error: LogError) {
+    /// The error for a node's data directory. By default, damage is a plain failure here.
+    package init(dataDirectory error: LogError, code: Code = .failure) {
         var error = error
         let hint = error.hint
         error.hint = nil
-        self.init(.failure, "\(error)", hint: hint)
+        self.init(code, "\(error)", hint: hint)
     }
 }

@@ -10,6 +10,7 @@ import Synchronization
 protocol ArchiveHost: Sendable {
     var log: Log { get }
     var snapshot: CommittedLog.Snapshot { get }
+    var generations: GenerationWatch { get }
     /// The term in which this node leads and has applied its own first entry. From then on it has applied all that earlier leaders have archived.
     var leadingTerm: UInt64? { get }
     /// Milliseconds of a clock that is never set.
@@ -29,6 +30,9 @@ protocol ArchiveHost: Sendable {
 
 extension ArchiveHost {
     var catalog: SegmentCatalog { log.catalog }
+
+    /// The last generation that the committed log has claimed.
+    var generation: Generation { snapshot.state.settings.failover.generation }
 
     /// The first segment of the log that no committed entry has purged.
     var firstLocalIndex: UInt64 { catalog.purgeFloor(snapshot.state) }
@@ -88,6 +92,7 @@ final class ConsensusHost: ArchiveHost {
 
     var log: Log { consensus.log }
     var snapshot: CommittedLog.Snapshot { consensus.committed.snapshot }
+    var generations: GenerationWatch { consensus.generations }
 
     var leadingTerm: UInt64? {
         let role = consensus.currentRole

@@ -78,7 +78,7 @@ package final class ArchiveOpener: Sendable {
     }
 
     /// Opens an archive with connections of its own, for settings that are not committed yet.
-    func connect(_ settings: ArchiveSettings, limits: StoreLimits) throws(ArchiveError) -> ArchiveStore {
+    package func connect(_ settings: ArchiveSettings, limits: StoreLimits) throws(ArchiveError) -> ArchiveStore {
         let keys = try keys(of: settings)
         let profile =
             settings.sealedCredentials.isEmpty

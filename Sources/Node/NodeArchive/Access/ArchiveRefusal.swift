@@ -41,6 +41,9 @@ package struct ArchiveRefusal: Error, Hashable, Sendable, CustomStringConvertibl
         hint: "Before you try again, check with kingbus-ctl archive status whether the change was applied.")
     static let changed = ArchiveRefusal(.changed, "the archive was changed concurrently", hint: "Try again.")
     static let off = ArchiveRefusal(.off, "the cluster has no archive", hint: "Set one up with kingbus-ctl archive set URL.")
+    static let awaitsClaim = ArchiveRefusal(
+        .paused, "the cluster was recovered, and writes to no archive until it has taken over the servers",
+        hint: "kingbus-ctl status shows what it waits for. Archiving then resumes automatically.")
     static let paused = ArchiveRefusal(
         .paused, "the archive is paused, so nothing is deleted", hint: "kingbus-ctl archive status shows the reason.")
 }

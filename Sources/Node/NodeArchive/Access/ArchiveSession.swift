@@ -185,7 +185,7 @@ extension ArchiveHost {
         try catalog.archive.write(
             Timeline(
                 id: catalog.timeline.id, clusterID: snapshot.state.clusterID, firstIndex: catalog.timeline.firstIndex,
-                ancestors: catalog.lineage.dropLast()))
+                ancestors: catalog.lineage.dropLast(), generation: generation))
     }
 
     /// Writes `timeline.json` again as it is. The settings may no longer have all of its ancestors, so they count only if it is lost.

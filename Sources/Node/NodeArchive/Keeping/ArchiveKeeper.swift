@@ -9,7 +9,8 @@ import ObjectStore
 struct ArchiveKeeper {
     /// In the order of their priority.
     enum Job: Hashable, CaseIterable {
-        case checkAccess, checkSuspects, findOldest, renewTimeline, raiseFloor, deleteSegments, repair, survey, readTail, scrub
+        case checkAccess, watchGenerations, beginTimeline, reportAbandoned
+        case checkSuspects, findOldest, renewTimeline, raiseFloor, deleteSegments, repair, survey, readTail, scrub
     }
 
     /// A job runs again after some time, or as soon as one of the values that it depends on changes.
@@ -29,6 +30,7 @@ struct ArchiveKeeper {
     private let session: ArchiveSession
     private let rules: ArchiveRetentionRules
     private var comparison: ArchiveComparison
+    private var generations: ArchiveGenerations
     private var suspects: ArchiveSuspects
     private var repair: ArchiveRepair
     private var survey: ArchiveSurvey
@@ -47,15 +49,15 @@ struct ArchiveKeeper {
     init(_ session: ArchiveSession, rules: ArchiveRetentionRules) {
         (self.session, self.rules) = (session, rules)
         (comparison, suspects, repair) = (ArchiveComparison(session), ArchiveSuspects(session), ArchiveRepair(session))
-        (survey, scrub) = (ArchiveSurvey(session), ArchiveScrub(session))
+        (survey, scrub, generations) = (ArchiveSurvey(session), ArchiveScrub(session), ArchiveGenerations(session))
     }
 
     var accessFailure: ArchiveFailure? { failures[.checkAccess] }
     var surveyFailure: ArchiveFailure? { failures[.survey] }
 
-    /// The oldest failure of retention, a check or a repair.
+    /// The oldest failure of retention, a check, a repair or the start of a timeline.
     var failure: ArchiveFailure? {
-        Job.allCases.filter { $0 != .checkAccess && $0 != .findOldest }.compactMap { failures[$0] }.min { $0.since < $1.since }
+        Job.allCases.filter { ![.checkAccess, .watchGenerations, .reportAbandoned, .findOldest].contains($0) }.compactMap { failures[$0] }.min { $0.since < $1.since }
     }
 
     /// Runs the first job that is due.
@@ -83,7 +85,13 @@ struct ArchiveKeeper {
         let reads = session.key.term != nil && settings.isTimelineStored
         let leads = session.key.term != nil && settings.hasSegments
         let writes = reads && settings.pause == nil
+        let failover = session.host.snapshot.state.settings.failover
+        let watches = session.key.term != nil && !failover.servers.isEmpty
+        let hasClaimed = watches && failover.recovery?.stage == .claimed
         switch job {
+        case .watchGenerations: return watches ? [] : nil
+        case .beginTimeline: return hasClaimed && settings.pause == .newCluster && !settings.isDetached ? [] : nil
+        case .reportAbandoned: return hasClaimed && writes ? [] : nil
         // In a store that is not mounted, every segment seems to be missing. So a new suspect is a reason to check the access first.
         case .checkAccess: return [settings.isTimelineStored ? 1 : 0, suspects.next(settings)]
         case .checkSuspects: return suspects.next(settings).map { [$0] }
@@ -130,6 +138,11 @@ struct ArchiveKeeper {
             defer { accessKeyID = catalog.archive.store.accessKeyID }
             if settings.isTimelineStored { try catalog.checkTimeline() } else { _ = try catalog.archive.timelineIDs() }
             return Self.accessMilliseconds
+        case .watchGenerations: return try generations.watch(settings, in: catalog.archive)
+        case .beginTimeline:
+            try generations.beginTimeline(after: settings, catalog)
+            return Self.accessMilliseconds
+        case .reportAbandoned: return try generations.reportAbandoned(in: catalog.archive)
         case .checkSuspects:
             return try suspects.step(settings, catalog).map { $0.code == .missing ? Self.missingMilliseconds : Self.accessMilliseconds }
                 ?? 0

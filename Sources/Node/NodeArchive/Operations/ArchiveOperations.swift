@@ -175,6 +175,7 @@ package final class ArchiveOperations: Sendable {
         try asLeader { term, state in
             guard let seen = state.settings.archive else { throw ArchiveRefusal.off }
             guard !seen.isDetached else { throw ArchiveRefusal.detached }
+            guard !state.settings.failover.awaitsClaim else { throw ArchiveRefusal.awaitsClaim }
             let catalog = try ArchiveCatalog(try opener.open(seen, limits: Self.limits), seen, in: host.catalog)
             try checkOwner(of: catalog.archive)
             if !force, !isDryRun { try checkMayResume(catalog, seen) }
@@ -190,30 +191,19 @@ package final class ArchiveOperations: Sendable {
             // The credentials of a paused cluster were only tried for reading.
             try StoreProbe(catalog.archive.store, number: host.random()).run()
             try timeline.markEmptyStore()
-            try host.changeArchive(in: term) { [timeline, time = host.time] archive, state in
-                guard var next = archive, next.url == seen.url, next.timelines == seen.timelines,
-                    (next.floor, next.archivedBelow) == (seen.floor, seen.archivedBelow)
-                else { throw ArchiveRefusal.changed }
-                try timeline.apply(to: &next, state)
-                if !next.hasSegments, next.floor > seen.floor { next.lastGapAt = time }
-                archive = next
-            }
+            try timeline.commit(after: seen, in: term)
             try storeTimeline(in: term)
         }
     }
 
     private func checkMayResume(_ catalog: ArchiveCatalog, _ settings: ArchiveSettings) throws {
-        if let lack = try ArchiveCopy(catalog: catalog, settings: settings).lack() {
-            throw ArchiveRefusal(
-                .incomplete, "the store does not contain the cluster's archive: \(lack)",
-                hint: "Mount or restore the store, or add --force to start over with the data that remains.")
-        }
+        try ArchiveCopy(catalog: catalog, settings: settings).checkLacksNothing()
         guard settings.pause != nil else {
             throw ArchiveRefusal(.notPaused, "the archive is not paused", hint: "Nothing needs to be done.")
         }
         var unrelated: Set<TimelineID> = []
         var lastWritten: [TimelineID: UInt64?] = [:]
-        for id in try [catalog.timeline.id] + catalog.successors(skipping: &unrelated) {
+        for id in try [catalog.timeline.id] + catalog.successors(of: host.generation, skipping: &unrelated) {
             lastWritten[id] = .some(try catalog.archive.lastWrittenAt(id))
         }
         // The store's times are whole seconds.

@@ -30,7 +30,7 @@ struct ArchiveComparison {
         let catalog = try session.catalog(settings)
         let (archive, timeline) = (catalog.archive, catalog.timeline.id)
         let isDescribed = try catalog.checkTimeline()
-        if let later = try catalog.successors(skipping: &unrelated).first {
+        if let later = try catalog.successors(of: session.host.generation, skipping: &unrelated).first {
             try pause(settings, because: archive.location(of: later.fileKey))
         }
         // Pieces are deleted after their segment is stored. In this order, one listing or the other shows another cluster.
@@ -106,12 +106,15 @@ extension ArchiveCatalog {
 
     /// The later timelines that have one of these timelines as an ancestor.
     ///
-    /// - Parameter unrelated: timelines that need not be read again. Others are added.
-    func successors(skipping unrelated: inout Set<TimelineID>) throws(ArchiveError) -> [TimelineID] {
+    /// - Parameters:
+    ///   - generation: the cluster's. A timeline of a lower one belongs to a replaced cluster, and does not count.
+    ///   - unrelated: timelines that need not be read again. Others are added.
+    func successors(of generation: Generation, skipping unrelated: inout Set<TimelineID>) throws(ArchiveError) -> [TimelineID] {
         var successors: [TimelineID] = []
         for id in try archive.timelineIDs() where id > timeline.id && !unrelated.contains(id) {
             do throws(ArchiveError) {
-                let ancestors = try archive.timeline(id).ancestors.map(\.id)
+                let later = try archive.timeline(id)
+                let ancestors = later.generation < generation ? [] : later.ancestors.map(\.id)
                 if lineage.contains(where: { ancestors.contains($0.id) }) { successors.append(id) } else { unrelated.insert(id) }
             } catch {
                 guard error.isDamage else { throw error }

@@ -14,6 +14,8 @@ struct ArchiveOverview {
     private let settings: ArchiveSettings
     /// Whether the cluster log on the nodes has a retention limit.
     private let hasLocalLimits: Bool
+    /// Whether the cluster was recovered, and the alert `recovery_waits` explains the pause.
+    private let awaitsClaim: Bool
     private let view: ClusterView
     /// Seconds since 1970.
     private let now: UInt64
@@ -25,6 +27,7 @@ struct ArchiveOverview {
         guard let archive = settings.archive else { return nil }
         self.settings = archive
         hasLocalLimits = settings.sizeLimit != nil || settings.retainAge != nil
+        awaitsClaim = settings.failover.awaitsClaim
         self.view = view
         self.now = now
         reports = view.freshReports.reduce(into: [:]) { reports, report in
@@ -84,13 +87,14 @@ struct ArchiveOverview {
 
     private var pauseReason: String? {
         guard !settings.isDetached else { return "this cluster is a detached copy (recover --detached), which only reads the archive" }
+        guard !awaitsClaim else { return "this cluster was recovered, and resumes archiving when it has taken over the servers" }
         let reason: String? =
             switch settings.pause {
             case nil: nil
             case .newCluster: "this cluster was recovered or restored, and the original cluster may still be writing to the archive"
             case .conflict: "the store contains objects from another cluster with the same ID, such as a copy of this cluster"
             }
-        return reason.map { $0 + (writer?.conflict.map { " (\($0))" } ?? "") }
+        return reason.map { $0 + ((writer?.conflict ?? writer?.failure).map { " (\($0))" } ?? "") }
     }
 
     var alerts: [AlertAnswer] {
@@ -98,7 +102,7 @@ struct ArchiveOverview {
     }
 
     private var pauseAlert: AlertAnswer? {
-        guard let pauseReason, !settings.isDetached else { return nil }
+        guard let pauseReason, !settings.isDetached, !awaitsClaim else { return nil }
         return AlertAnswer(
             code: .archivePaused, subject: AlertSubject.archive,
             message: "archiving is paused, and the nodes are not purging the cluster log: \(pauseReason)",

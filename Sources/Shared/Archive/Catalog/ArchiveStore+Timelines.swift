@@ -3,7 +3,8 @@ import LogStore
 import ObjectStore
 
 extension ArchiveStore {
-    /// The timeline that a tool reads: the one that the URL names, or else the newest one, if all others ended before it began.
+    /// The timeline that a tool reads: the one that the URL names, or else the newest one of the highest generation, if all
+    /// others of that generation ended before it began.
     /// ``OpenEnd/hiddenTransactions(earlier:)`` finds what this choice hides.
     ///
     /// - Throws: ``ArchiveError``: `ambiguous`, with the list of the timelines, if the user must name one or has named a wrong one; `missing` if
@@ -27,6 +28,8 @@ extension ArchiveStore {
         let began = try (first + list(PieceName.self, in: timeline.id, limit: 1).map(\.modifiedAt) + descriptionTimes(timeline.id)).min()
         let lineage = timeline.lineage
         for id in ids where id < timeline.id {
+            // A replaced cluster goes on writing until it finds its successor.
+            if timeline.generation > .first, try description(of: id)?.generation != timeline.generation { continue }
             // This timeline's cluster repairs the segments that it has from an ancestor.
             let end = zip(lineage, lineage.dropFirst()).first { $0.0.id == id }?.1.firstIndex ?? 0
             guard try lastObjectTimes(id, from: end).allSatisfy({ $0 <= began ?? .max }) else {
@@ -36,9 +39,21 @@ extension ArchiveStore {
         return timeline
     }
 
-    /// The last timeline that has objects; nil if there is none. See ``readOrRebuild(_:)``.
-    package func newestTimeline() throws(ArchiveError) -> Timeline? {
-        for id in try timelineIDs().reversed() { if let timeline = try readOrRebuild(id) { return timeline } }
+    /// The last timeline of the highest generation; nil if none has objects. See ``readOrRebuild(_:)``.
+    ///
+    /// - Parameter skipped: a timeline that does not count.
+    package func newestTimeline(except skipped: TimelineID? = nil) throws(ArchiveError) -> Timeline? {
+        var newest: Timeline?
+        for id in try timelineIDs().reversed() where id != skipped {
+            guard let timeline = newest == nil ? try readOrRebuild(id) : try description(of: id) else { continue }
+            if newest.map({ timeline.generation > $0.generation }) ?? true { newest = timeline }
+        }
+        return newest
+    }
+
+    /// Reads `timeline.json`; nil if it is missing or damaged.
+    package func description(of id: TimelineID) throws(ArchiveError) -> Timeline? {
+        do { return try timeline(id) } catch { if error.code != .missing, error.code != .damaged { throw error } }
         return nil
     }
 
@@ -47,20 +62,21 @@ extension ArchiveStore {
     ///
     /// - Returns: nil if the timeline has no objects.
     package func readOrRebuild(_ id: TimelineID) throws(ArchiveError) -> Timeline? {
-        do { return try timeline(id) } catch { if error.code != .missing, error.code != .damaged { throw error } }
+        if let timeline = try description(of: id) { return timeline }
         let own = ArchiveCatalog(self, objectsOf: id)
         let last = try own.lastName()
         let tails = try own.lastTails(of: try list(PieceName.self, in: id).map(\.name), after: last)
         var state = tails.last?.segment.startState
         if state == nil, let last { state = try trailer(of: last).contents.end }
         guard let state else { return nil }
+        let generation = state.settings.failover.generation
         if let settings = state.settings.archive, settings.timeline.id == id.description {
             let lineage = try ArchiveCatalog(self, settings: settings).lineage
-            return Timeline(id: id, clusterID: state.clusterID, firstIndex: settings.timeline.firstIndex, ancestors: lineage.dropLast())
+            return Timeline(id: id, clusterID: state.clusterID, firstIndex: settings.timeline.firstIndex, ancestors: lineage.dropLast(), generation: generation)
         }
         // The objects end before the entry that has begun the timeline.
         guard let start = try (own.firstSegment()?.segment ?? tails.first?.segment)?.startState else { return nil }
-        return Timeline(id: id, clusterID: state.clusterID, firstIndex: start.index + 1, ancestors: try lineage(before: start, of: id))
+        return Timeline(id: id, clusterID: state.clusterID, firstIndex: start.index + 1, ancestors: try lineage(before: start, of: id), generation: generation)
     }
 
     /// The lineage of the last earlier timeline that has the segment before `start`; empty if there is none.

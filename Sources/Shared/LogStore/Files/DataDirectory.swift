@@ -10,7 +10,7 @@ struct DataDirectory: Hashable, Sendable {
     var spool: String { "\(path)/spool" }
 
     static let segmentSuffix = ".binlog"
-    private static let indexDigits = 20
+    static let indexDigits = 20
 
     /// The file that begins with segment entry `index`.
     func segment(_ index: UInt64) -> String { "\(segments)/\(Self.digits(index))\(Self.segmentSuffix)" }

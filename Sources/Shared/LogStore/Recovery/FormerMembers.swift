@@ -1,7 +1,7 @@
 import Common
 import LogFormat
 
-/// What a data directory remembers of clusters that it has left: see ``Log/forceNewCluster(incarnation:)``.
+/// What a data directory remembers of clusters that it has left: see ``Log/forceNewCluster(incarnation:endsFormerMembers:settings:)``.
 ///
 /// The file is written before the entry that makes this node the only member. So its incarnation counts only if the log has that entry. A
 /// directory that is still in its first cluster has no such file.

@@ -23,7 +23,7 @@ package struct RecoveredLog: Sendable {
     /// Why the end of the log was removed after a crash, as text for the node's own log; nil if it was not.
     package var truncation: String?
     /// The members of clusters that this node has left, also itself with its former incarnations. Empty if it never left one: see
-    /// ``Log/forceNewCluster(incarnation:)``.
+    /// ``Log/forceNewCluster(incarnation:endsFormerMembers:settings:)``.
     package var formerMembers: [Member] = []
     /// Nil if the node has never met a higher generation. See ``Replacement/applies(to:)``.
     package var replacement: Replacement?

@@ -29,6 +29,11 @@ package struct Replacement: Hashable, Sendable {
 
     /// A return and a `recover` both give the directory another incarnation. That ends the replacement, without a second write.
     package func applies(to identity: MemberIdentity) -> Bool { identity.incarnation == incarnation }
+
+    /// What a data directory has saved, even if its log cannot be opened; nil if its node has never met a higher generation.
+    package static func saved(in directory: String) throws(LogError) -> Replacement? {
+        try Replacement(opening: DataDirectory(path: directory).replacement, RealFileSystem())
+    }
 }
 
 extension Log {
@@ -43,7 +48,7 @@ extension Log {
 
 extension DataDirectory {
     var replacement: String { "\(path)/replaced" }
-    private var abandoned: String { "\(path)/abandoned" }
+    var abandoned: String { "\(path)/abandoned" }
 
     fileprivate func abandoned(_ index: UInt64, for generation: Generation) -> String {
         "\(abandoned)/\(generation)/\(Self.digits(index))\(Self.segmentSuffix)"

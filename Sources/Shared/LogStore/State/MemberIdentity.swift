@@ -1,7 +1,7 @@
 import Common
 
 /// The identity of a data directory: made at its first start, and changed only when the directory leaves its cluster
-/// (``Log/forceNewCluster(incarnation:)``).
+/// (``Log/forceNewCluster(incarnation:endsFormerMembers:settings:)``).
 ///
 /// A directory that was emptied gets another incarnation. It has lost its vote and its log, so it must not count as the same member.
 package struct MemberIdentity: Hashable, Sendable {

@@ -4,7 +4,7 @@ import LogFormat
 import LogStore
 import NodeConsensus
 
-/// Decides what a timeline that a person begins continues, and what it hides. A log that continues the store's segments continues them.
+/// Decides what a new timeline continues, and what it hides. A log that continues the store's segments continues them.
 struct NewTimeline {
     let id: TimelineID
     /// The settings with the segments that it takes over; nil if it has no ancestors, and begins with the nodes' log.
@@ -19,7 +19,9 @@ struct NewTimeline {
     /// A timeline without ancestors.
     ///
     /// - Parameter known: the cluster's own timelines, which the store may lack.
-    init(in archive: ArchiveStore, after known: [ArchiveSettings.Timeline], host: any ArchiveHost) throws(ArchiveError) {
+    /// - Throws: ``ArchiveRefusal`` if the cluster has yet to claim its generation; ``ArchiveError``.
+    init(in archive: ArchiveStore, after known: [ArchiveSettings.Timeline], host: any ArchiveHost) throws {
+        guard !host.snapshot.state.settings.failover.awaitsClaim else { throw ArchiveRefusal.awaitsClaim }
         (self.archive, self.host, replaced) = (archive, host, try archive.timelineIDs())
         id = host.newTimelineID(after: replaced + known.compactMap { TimelineID($0.id) })
     }
@@ -138,11 +140,7 @@ struct NewTimeline {
     /// - Parameter left: the cluster's archive, if it is at another URL.
     /// - Throws: ``ArchiveRefusal`` with the transactions that readers would no longer get, if there are any.
     func checkHidesNothing(leaving left: ArchiveSettings? = nil, hint: String) throws {
-        guard givenUp.isEmpty else {
-            throw ArchiveRefusal(
-                .incomplete, "the archive's first segments are missing, so a new timeline would lose \(givenUp)",
-                hint: "Restore the objects from a copy, or add --force to accept their loss.")
-        }
+        try checkKeepsBeginning()
         let state = host.snapshot.state
         let earlier = continued == nil ? host.catalog.segment(beginningWith: host.firstLocalIndex)?.startState.executed : nil
         var hidden = try KeptTransactions(through: state, without: earlier ?? GTIDSet()).hidden(of: replaced, in: archive)
@@ -158,11 +156,31 @@ struct NewTimeline {
             hint: hint)
     }
 
+    /// - Throws: ``ArchiveRefusal`` if the timeline would forget that the archive's first segments are missing.
+    func checkKeepsBeginning() throws(ArchiveRefusal) {
+        guard !givenUp.isEmpty else { return }
+        throw ArchiveRefusal(
+            .incomplete, "the archive's first segments are missing, so a new timeline would lose \(givenUp)",
+            hint: "Restore the objects from a copy, or add --force to accept their loss.")
+    }
+
+    /// Commits the timeline as the successor of a paused one.
+    func commit(after seen: ArchiveSettings, in term: UInt64) throws {
+        try host.changeArchive(in: term) { [time = host.time] archive, state in
+            guard var next = archive, next.url == seen.url, next.timelines == seen.timelines,
+                (next.floor, next.archivedBelow) == (seen.floor, seen.archivedBelow)
+            else { throw ArchiveRefusal.changed }
+            try apply(to: &next, state)
+            if !next.hasSegments, next.floor > seen.floor { next.lastGapAt = time }
+            archive = next
+        }
+    }
+
     /// Writes a first description into a store that has none. The writer begins no timeline in an empty store, so without this the command
     /// would have to be repeated if the leader dies after its commit.
     func markEmptyStore() throws(ArchiveError) {
         guard continued == nil, try archive.owner() == nil else { return }
-        try archive.write(Timeline(id: id, clusterID: host.snapshot.state.clusterID, firstIndex: host.firstLocalIndex, ancestors: []))
+        try archive.write(Timeline(id: id, clusterID: host.snapshot.state.clusterID, firstIndex: host.firstLocalIndex, ancestors: [], generation: host.generation))
     }
 
     /// - Parameter state: see ``ArchiveSettings/begin(_:in:_:)``.

@@ -28,6 +28,14 @@ struct ArchiveCopy {
         }
     }
 
+    /// - Throws: ``ArchiveRefusal`` with the ``lack()``; ``ArchiveError``.
+    func checkLacksNothing() throws {
+        guard let lack = try lack() else { return }
+        throw ArchiveRefusal(
+            .incomplete, "the store does not contain the cluster's archive: \(lack)",
+            hint: "Mount or restore the store, or add --force to start over with the data that remains.")
+    }
+
     /// The first thing that is wrong with the copy and not with the original, as a phrase; nil if there is none. Trailers are read only if the
     /// names and sizes are not those that were recorded.
     ///
