@@ -28,7 +28,9 @@ extension Failover {
         else { return false }
         // This does not acquire the `TaskLock`, so that a task that is running on the server can finish.
         return try await withTarget(server, within: .seconds(3)) { (target) throws(ServerTaskError) in
-            try ServerSession(at: target).allowPackageUpdate()
+            let session = try ServerSession(at: target)
+            try session.confirm()
+            return try session.allowPackageUpdate()
         }
     }
 
@@ -76,7 +78,8 @@ extension Failover {
     package func restore(_ handback: Handback, at server: RegisteredServer) async throws(NodeError) -> String? {
         try await withLockedSession(server) { (session) throws(ServerTaskError) in
             try session.run("SET SESSION lock_wait_timeout = 3")
-            try session.runTogether(handback.settings + (try session.bypassMark()?.removal ?? []))
+            let unmarking = try session.statements { ($0.generation, $0.bypass) = (nil, nil) }
+            try session.runTogether(handback.settings + unmarking)
             // The semi-sync plugin cannot be uninstalled while the leader's former binlog dump still uses it.
             let end = ContinuousClock.now + Self.drainTimeout
             var now = try session.inventory()

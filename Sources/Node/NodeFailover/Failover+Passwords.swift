@@ -33,7 +33,7 @@ extension Failover {
     package func addPassword(_ password: String, at primary: RegisteredServer) async throws(NodeError) {
         try await withTarget(primary, within: Self.changeTimeout) { (target) throws(ServerTaskError) in
             let session = try ServerSession(at: target)
-            try target.confirm()
+            try session.confirm()
             let accounts = try session.ownAccounts()
             if accounts.hasSecondPassword { try session.putStoredPasswordFirst(accounts.names) }
             try session.alter(accounts.names, "IDENTIFIED BY \(SQLText.quoted(password)) RETAIN CURRENT PASSWORD")
@@ -44,7 +44,7 @@ extension Failover {
     package func discardOldPassword(at primary: RegisteredServer) async throws(NodeError) {
         try await withTarget(primary, within: Self.changeTimeout) { (target) throws(ServerTaskError) in
             let session = try ServerSession(at: target)
-            try target.confirm()
+            try session.confirm()
             let accounts = try session.ownAccounts()
             guard accounts.hasSecondPassword else { return }
             try session.putStoredPasswordFirst(accounts.names)

@@ -78,7 +78,7 @@ extension Failover {
     package func cover(_ gtids: GTIDSet, at primary: RegisteredServer) async throws(NodeError) -> GTIDSet {
         try await withTarget(primary, within: .seconds(4)) { (target) throws(ServerTaskError) in
             let session = try ServerSession(at: target)
-            try target.confirm()
+            try session.confirm()
             try session.cover(gtids, within: .seconds(1))
             // The session cannot run another statement with the GTID of its last transaction.
             try session.run("SET SESSION gtid_next = AUTOMATIC")

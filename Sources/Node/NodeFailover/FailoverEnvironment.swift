@@ -77,6 +77,7 @@ final class FailoverEnvironment: Sendable {
     func target(_ server: RegisteredServer) -> ServerTarget? {
         guard let url = try? MySQLURL(parsing: server.url) else { return nil }
         var target = ServerTarget(name: server.name, url: url, password: SecretBytes([]), tools: tools, serverUUID: server.serverUUID)
+        target.generation = settings.generation
         guard !server.sealedPassword.isEmpty else { return target }
         guard let password = try? sealer.open(server.sealedPassword, label: Sealer.serverPasswordLabel) else { return nil }
         target.password = SecretBytes(password)

@@ -138,12 +138,15 @@ import Testing
     @Test func `a mark keeps the rest of its variable, and no reason can end its comment`() throws {
         var record = BypassRecord(id: 0xabc, primaryUUID: Self.uuid(1))
         (record.reason, record.author, record.until) = ("it's */ DROP", "ann@pc7", 99)
-        let text = BypassMark(record).text
-        #expect(text.ranges(of: "*/").count == 1)
-        let mark = try #require(BypassMark(parsing: "SET @a = 'b', @c = 1" + text))
-        #expect(mark.record == record && mark.removal.last == "SET GLOBAL init_replica = 'SET @a = ''b'', @c = 1'")
-        #expect(BypassMark(parsing: "/* kingbus_bypass id=x */") == nil)
-        let late = BypassMark(parsing: "/* kingbus_bypass id=1 primary=\(Self.uuid(1)) until=\(UInt64.max) */")
+        var marks = ServerMarks(parsing: "SET @a = 'b', @c = 1")
+        marks.bypass = BypassMark(record)
+        #expect(marks.text.ranges(of: "*/").count == 1)
+        marks = ServerMarks(parsing: marks.text)
+        #expect(try #require(marks.bypass).record == record)
+        marks.bypass = nil
+        #expect(marks.statements.last == "SET GLOBAL init_replica = 'SET @a = ''b'', @c = 1'")
+        #expect(ServerMarks(parsing: "/* kingbus_bypass id=x */").isEmpty)
+        let late = ServerMarks(parsing: "/* kingbus_bypass id=1 primary=\(Self.uuid(1)) until=\(UInt64.max) */").bypass
         #expect(late?.record.until == UInt64(UInt32.max))
     }
 

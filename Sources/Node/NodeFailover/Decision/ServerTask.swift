@@ -164,7 +164,7 @@ extension ServerTask {
             try BinlogReset.run(at: target, from: seen, keeping: kept, emptying: rolledBack)
         case .cover(let gtids, _):
             let session = try ServerSession(at: target)
-            try target.confirm()
+            try session.confirm()
             try session.cover(gtids)
         default: try ServerSession.change(target) { (session) throws(ServerTaskError) in try perform(in: session) }
         }
@@ -177,7 +177,7 @@ extension ServerTask {
         case .killEarlierTask, .examine, .findCrash, .findHarmless, .rollBack, .fence, .cover, .resetBinlog: break
         case .makeWritable: try session.makeWritable()
         case .makeWritableWithoutSemiSync: try session.makeWritableWithoutWaiting()
-        case .removeMark: for statement in try session.bypassMark()?.removal ?? [] { try session.run(statement) }
+        case .removeMark: for statement in try session.statements(changingMarks: { $0.bypass = nil }) { try session.run(statement) }
         case .restoreSemiSync: try session.restoreWaiting()
         case .restorePrimary: try session.restorePrimary()
         case .resetChannel: try session.run("RESET REPLICA")

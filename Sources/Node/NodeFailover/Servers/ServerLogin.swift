@@ -41,6 +41,7 @@ struct ServerLogin {
         let last = known.map { Set($0.variables.keys) } == variableNames ? plugins : nil
         var hasTask = false
         var found = last
+        let clusterID = target.tools.clusterID
         let (connection, facts) = try logIn(isForPolls: isForPolls, onGreeting: onGreeting) { connection throws(ClientError) in
             // The standard session turns off the server's limits, such as max_execution_time. They could abort the next queries, which
             // would look like a refused login. A server that is not MySQL refuses these settings, and `ObservedServer` reports that.
@@ -49,7 +50,8 @@ struct ServerLogin {
             if let known { found = try Self.plugins(at: connection, of: known) } else { found = nil }
             var facts = try ObservedServer(of: connection, isUnattended: isUnattended, known: found != nil && found == last ? known : nil)
             if isForPolls { try facts.readStartTime(over: connection) }
-            facts.bypass = try BypassMark.read(at: connection)
+            facts.clusterID = clusterID
+            facts.record(try ServerMarks(at: connection))
             facts.readers = try DirectReader.all(at: connection)
             return facts
         }

@@ -63,7 +63,7 @@ struct ServerSession {
     }
 
     /// Acquires the ``TaskLock``, and kills any session that holds it. The task fails as outdated if the leader or the primary has
-    /// changed, or if a bypass has marked the server since the task was decided.
+    /// changed, if a higher generation has claimed the server, or if a bypass has marked it since the task was decided.
     func acquireLock() throws(ServerTaskError) {
         let end = ContinuousClock.now + Self.maxWait
         var seconds = 0
@@ -74,16 +74,49 @@ struct ServerSession {
             try target.confirm()
             if holder == "0" { break }
             guard .now < end else { throw ServerTaskError(reason: "session \(holder ?? "") of an earlier Kingbus task is still running") }
+            // The holder may be the leader of the cluster that has replaced this one.
+            try checkGeneration(in: try marks())
             if let holder { kill(holder) }
             seconds = 1
         }
-        guard let expected = target.bypassID, try bypassMark()?.record.id ?? 0 != expected else { return }
+        let marks = try marks()
+        try checkGeneration(in: marks)
+        guard let expected = target.bypassID, marks.bypass?.record.id ?? 0 != expected else { return }
         releaseLock()
         throw ServerTaskError(reason: "a bypass started in the meantime", isOutdated: true)
     }
 
-    func bypassMark() throws(ServerTaskError) -> BypassMark? {
-        do { return try session.read(BypassMark.read) } catch { throw ServerTaskError(error) }
+    /// Makes the checks of ``acquireLock()`` for a change that needs no ``TaskLock``.
+    func confirm() throws(ServerTaskError) {
+        try target.confirm()
+        try checkGeneration(in: try marks())
+    }
+
+    private func checkGeneration(in marks: ServerMarks) throws(ServerTaskError) {
+        guard let found = marks.generation?.generation(of: target.tools.clusterID, at: target.serverUUID), found > target.generation else {
+            return
+        }
+        releaseLock()
+        throw ServerTaskError(reason: "a later recovery of this cluster has claimed it (generation \(found))", isOutdated: true)
+    }
+
+    private func marks() throws(ServerTaskError) -> ServerMarks {
+        do { return try session.read(ServerMarks.init(at:)) } catch { throw ServerTaskError(error) }
+    }
+
+    /// The statements that make a change of the server's marks; none if it has no mark before and after the change.
+    func statements(changingMarks change: (inout ServerMarks) -> Void) throws(ServerTaskError) -> [String] {
+        let before: ServerMarks
+        do { before = try session.read(ServerMarks.init(toChangeAt:)) } catch { throw ServerTaskError(error) }
+        var marks = before
+        change(&marks)
+        return before.isEmpty && marks.isEmpty ? [] : marks.statements
+    }
+
+    /// Gives the server the ``GenerationMark`` of this cluster, in place of an earlier one.
+    func markGeneration() throws(ServerTaskError) {
+        let mark = GenerationMark(target.generation, clusterID: target.tools.clusterID, serverUUID: target.serverUUID)
+        for statement in try statements(changingMarks: { $0.generation = mark }) { try run(statement) }
     }
 
     /// Runs `body` in a session that holds the ``TaskLock``.
@@ -229,7 +262,7 @@ struct ServerSession {
     }
 
     /// Injects an empty transaction on the primary for each GTID. It returns early when `time` is over, and the caller repeats it.
-    /// Several tasks may do this at once, so it needs no ``TaskLock``, only ``ServerTarget/confirm()`` after the login. If the primary is
+    /// Several tasks may do this at once, so it needs no ``TaskLock``, only ``confirm()`` after the login. If the primary is
     /// replaced meanwhile, the ``Fence`` kills this session before the server replicates.
     func cover(_ gtids: GTIDSet, within time: Duration = timeout.empties) throws(ServerTaskError) {
         let end = ContinuousClock.now + time

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import Logging
 import MySQLClient
 import MySQLWire
@@ -21,6 +22,8 @@ struct ServerTarget: Sendable {
     var respondedAt: UInt64?
     /// The id in the server's ``BypassMark`` when the task was decided, or 0 if it had none; nil if the task does not depend on the mark.
     var bypassID: UInt64?
+    /// The generation that the cluster had claimed when the task was decided.
+    var generation = Generation.first
     /// Whether the server's replication receiver was running when the task was decided.
     var isReceiving = false
     /// The idle connections that the ``Fence`` uses if it cannot log in.
@@ -55,6 +58,8 @@ struct ServerTools: Sendable {
     /// The name of this node. Messages name it with the path, because another node may be the leader when an operator reads them.
     var node = ""
     var logger: Logger
+    /// The cluster whose ``GenerationMark`` counts.
+    var clusterID = SourceID.zero
     /// Interrupts a task when the node stops.
     var stopper = Stopper()
 

@@ -102,7 +102,7 @@ extension ObservedServer {
         }
         try readVariables(connection)
         channels = ReplicationChannel.all(in: try connection.query(ReplicationWords(of: release).showStatus))
-        bypass = try BypassMark.read(at: connection)
+        record(try ServerMarks(at: connection))
     }
 
     private var isMySQL: Bool { !release.isMariaDB && release >= ServerVersion(5, 6, 5) && !isKingbus }
@@ -131,10 +131,10 @@ extension ObservedServer {
         case brief
     }
 
-    /// Like ``refresh(over:)``, but also asks for ``bypass``. It checks the requirements only if a ``steady`` fact has changed.
+    /// Like ``refresh(over:)``, but also asks for the marks. It checks the requirements only if a ``steady`` fact has changed.
     package mutating func poll(over connection: MySQLConnection, _ scope: Scope) throws(ClientError) {
         let before = steady
-        try readChanging(connection, waits: false, scope, withMark: !release.isMariaDB && release >= BypassMark.firstRelease)
+        try readChanging(connection, waits: false, scope, withMark: ServerMarks.arePossible(in: release))
         if steady != before { checkRequirements() }
     }
 
@@ -232,8 +232,7 @@ extension ObservedServer {
         // SHOW VARIABLES would cut long GTID sets.
         let row = try connection.query(
             "SELECT " + (["gtid_executed", "gtid_owned", "gtid_purged"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", ")
-                + ", UNIX_TIMESTAMP()" + (withMark ? ", @@GLOBAL.\(BypassMark.variable)" : ""))
-        if withMark { bypass = row.text(row: 0, column: names.count + 4).flatMap(BypassMark.init(parsing:)) }
+                + ", UNIX_TIMESTAMP()" + (withMark ? ", @@GLOBAL.\(ServerMarks.variable)" : ""))
         time = row.text(row: 0, column: names.count + 3).flatMap { UInt64($0) }
         do {
             executed = try GTIDSet(parsing: row.text(row: 0, column: 0) ?? "")
@@ -248,6 +247,7 @@ extension ObservedServer {
             if value != last { variables[name] = value }
         }
         serverUUID = self["server_uuid"] ?? ""
+        if withMark { record(ServerMarks(parsing: row.text(row: 0, column: names.count + 4) ?? "")) }
         serverID = self["server_id"].flatMap { UInt32($0) } ?? 0
         (isReadOnly, isSuperReadOnly, isOffline) = (
             self["read_only"] == "ON", self["super_read_only"] == "ON", self["offline_mode"] == "ON"

@@ -83,6 +83,14 @@ package struct ObservedServer: Hashable, Sendable {
     package var isUnattended: Bool = false
     /// Its mark. Only the nodes and the bypass ask for it, and for ``readers``.
     package var bypass: BypassMark?
+    /// Set by the caller: the cluster whose ``GenerationMark`` counts.
+    package var clusterID: SourceID?
+    /// The generation of that cluster which has claimed the server; nil if none has marked it.
+    package var generation: Generation?
+    /// Its ``GenerationMark`` of any cluster, for a caller that does not know its ``clusterID``.
+    package var generationMark: GenerationMark?
+    /// The host of another living leader that reads its binlog. Only a node that has yet to claim its generation asks for it.
+    package var otherLeaderHost: String?
     package var readers: [DirectReader] = []
     /// What ``Requirement/all`` has found; see ``checkRequirements()``.
     package private(set) var findings: [Finding] = []
