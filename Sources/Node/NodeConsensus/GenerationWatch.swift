@@ -138,3 +138,8 @@ package final class GenerationWatch: Sendable {
     /// The last report of each replaced node that has abandoned transactions, by name. Only a leader gets them.
     package var abandoned: [Abandoned] { state.withLock { $0.abandoned.values.sorted { $0.node < $1.node } } }
 }
+
+extension Consensus {
+    /// Whether this cluster may acknowledge commits and change servers: it was not replaced, and does not wait to claim its generation.
+    package var hasAuthority: Bool { !committed.snapshot.state.settings.failover.awaitsClaim && generations.replacement == nil }
+}

@@ -20,8 +20,8 @@ extension Consensus {
     }
 
     /// The check that a task makes after its login to a server, before its first change. It fails once another node leads, or another
-    /// primary change has started. `term` and `epoch` are those of the task's decision; `epoch` is nil if there was no primary yet.
+    /// primary change has started, and always without ``hasAuthority``. `term` and `epoch` are those of the task's decision; `epoch` is nil if there was no primary yet.
     func validityCheck(term: UInt64, epoch: UInt64?) -> @Sendable () -> Bool {
-        { [self] in isConfirmedLeader(in: term) && committed.snapshot.state.settings.failover.primary?.epoch == epoch }
+        { [self] in isConfirmedLeader(in: term) && hasAuthority && committed.snapshot.state.settings.failover.primary?.epoch == epoch }
     }
 }

@@ -74,6 +74,7 @@ package final class Failover: Sendable {
         settingsChanged(environment.settings)
         monitor.onChange { [weak self] in
             guard let self else { return }
+            environment.recordGenerations(in: monitor.responses)
             onResponse()
             reporter.sendIfUrgent()
             if consensus.currentRole.isLeader { wake() }

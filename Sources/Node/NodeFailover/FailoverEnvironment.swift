@@ -58,6 +58,7 @@ final class FailoverEnvironment: Sendable {
     func observe() -> FailoverObservation {
         // Read the responses before the log. Otherwise a transaction that arrives in between would look errant.
         let responses = monitor.responses
+        recordGenerations(in: responses)
         let snapshot = consensus.committed.snapshot
         let state = snapshot.state
         let status = upstream.status
@@ -71,6 +72,17 @@ final class FailoverEnvironment: Sendable {
             lastResponses: monitor.lastResponses, formerReaders: monitor.formerReaders.mapValues { $0.besides(state) },
             refusingLogins: Set(monitor.loginFailures.keys), requested: changedByOperator, witnesses: primary == nil ? nil : witnesses,
             dump: dump, isPortClosed: primary.map(monitor.isPortClosed) ?? false, address: address, now: UnixTime.now.seconds)
+    }
+
+    /// Reports what the servers show of other clusters to the ``GenerationWatch``. Another server at a registered address does not count.
+    func recordGenerations(in responses: [String: ServerMonitor.Response]) {
+        for (name, response) in responses where response.facts.generation != nil || response.facts.otherLeaderHost != nil {
+            guard settings[name]?.serverUUID == response.facts.serverUUID else { continue }
+            if let generation = response.facts.generation { consensus.generations.record(generation, at: "server \(name)") }
+            if let host = response.facts.otherLeaderHost {
+                consensus.generations.recordSignOfLife("a node at \(TerminalText.escaped(host)) reads the binlog of \(name)")
+            }
+        }
     }
 
     /// How this node logs in to a server; nil if the server's password cannot be decrypted. The status of the secret reports that failure.

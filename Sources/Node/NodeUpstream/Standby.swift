@@ -128,11 +128,10 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         let settings = upstream.settings
         apply(situation)
         // No connection is needed, so its lack is not a problem. After the node's start, an unknown need does not count as no need.
-        if situation.isAwaited == false || settings.urls.isEmpty || upstream.isBetweenPrimaries || healthyAt != nil && !isWanted {
-            healthyAt = .now()
-        }
+        let hasPrimary = !settings.urls.isEmpty && !upstream.isBetweenPrimaries && upstream.consensus.hasAuthority
+        if situation.isAwaited == false || !hasPrimary || healthyAt != nil && !isWanted { healthyAt = .now() }
         // `upstream stop` does not close the connection, because commits wait until the upstream is started again.
-        guard isWanted, !upstream.isBetweenPrimaries, !settings.urls.isEmpty else {
+        guard isWanted, hasPrimary else {
             end()
             return upstream.renewDump()
         }

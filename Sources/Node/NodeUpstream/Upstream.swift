@@ -212,7 +212,8 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
             let old = exchange(&self.settings, with: settings)
             // Keep no copy of a block that is in the log. Otherwise it would still apply after an operator has lifted it there.
             blocks.removeAll { settings.bars($0.serverUUID) }
-            guard !isSame else { return }
+            // The same entry may have claimed the generation.
+            guard !isSame else { return connectIfDue() }
             // If the settings still name the same single server, keep the standby connection. A new login might never succeed: MySQL
             // accepts none while a CREATE USER waits for its ACK.
             let isSameServer = settings.hasOnlyServer(of: old)
@@ -313,7 +314,8 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         loop.preconditionInEventLoop()
         defer { publishStatus() }
         guard connection == nil, !isConnecting, retry == nil else { return }
-        guard settings.isStarted, !settings.urls.isEmpty, let term else { return }
+        // A dump would end that of the cluster which has authority, and its start alone confirms commits.
+        guard settings.isStarted, !settings.urls.isEmpty, consensus.hasAuthority, let term else { return }
         switch choice.next(at: .now()) {
         case .connect: confirmAndConnect(term: term)
         case .wait(let time): scheduleRetry(time - .now())
@@ -616,7 +618,8 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
             rolledBack: settings.failover.undone, acceptedLoss: self.settings.acceptedLoss, isArchivePaused: settings.archive?.pause != nil,
             acknowledging: stored == .undecided && !mayDecide ? .on : stored, primaryUUID: settings.failover.openPrimary?.serverUUID ?? "",
             ownSources: Set(
-                state.executed.subtracting(state.lost).entries.map { "\($0.source)" } + settings.failover.servers.map(\.serverUUID)))
+                state.executed.subtracting(state.lost).entries.map { "\($0.source)" } + settings.failover.servers.map(\.serverUUID)),
+            clusterID: state.clusterID, generation: settings.failover.generation)
     }
 }
 

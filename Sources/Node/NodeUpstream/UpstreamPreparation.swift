@@ -44,6 +44,9 @@ package struct UpstreamPreparation {
         var primaryUUID = ""
         /// The sources whose transactions belong in the log: the source UUIDs that the log already has, and the registered servers.
         var ownSources: Set<String> = []
+        /// The registered primary must not have the ``GenerationMark`` of this cluster with a higher generation.
+        var clusterID = SourceID.zero
+        var generation = Generation.first
         var resumption: Upstream.Resumption?
     }
 
@@ -91,8 +94,8 @@ package struct UpstreamPreparation {
     /// The commands, in their order. Each purpose skips some of them: see `isUnneeded`.
     private enum Step: Int {
         /// `room` raises `max_connections`; see `receiveConnections`.
-        case facts, rowLimit, sources, variables, connections, room, waits, owned, executed, heartbeat, checksum, uuid, semiSync, register
-        case grants, ownGrants, roles, done
+        case facts, rowLimit, marks, sources, variables, connections, room, waits, owned, executed, heartbeat, checksum, uuid, semiSync
+        case register, grants, ownGrants, roles, done
     }
 
     let purpose: Purpose
@@ -136,6 +139,7 @@ package struct UpstreamPreparation {
                 "SELECT @@GLOBAL.version, @@GLOBAL.server_id, @@GLOBAL.server_uuid, @@GLOBAL.gtid_mode, @@GLOBAL.log_bin, "
                     + "@@GLOBAL.binlog_checksum, @@GLOBAL.gtid_purged, @@sql_select_limit LIMIT 1")
         case .rowLimit: .sql("SET SESSION sql_select_limit = \(UInt64.max)")
+        case .marks: .sql(ServerMarks.query)
         // REPLICATION CLIENT allows this. The tables of performance_schema need another privilege.
         case .sources: .sql(ReplicationWords(of: ServerVersion(parsing: facts.version)).showStatus)
         case .variables:
@@ -234,6 +238,7 @@ package struct UpstreamPreparation {
 
     private func isUnneeded(_ step: Step) -> Bool {
         if step == .rowLimit { return !hasRowLimit }
+        if step == .marks { return facts.serverUUID != ours.primaryUUID || !ServerMarks.arePossible(in: ServerVersion(parsing: facts.version)) }
         // Only the registered primary is checked for a free connection, because the next step changes max_connections, and Kingbus changes
         // only registered servers. A former standby connection was checked at its login.
         if step == .connections { return facts.serverUUID != ours.primaryUUID || wasStandby || ![.dump, .standby].contains(purpose) }
@@ -273,6 +278,7 @@ package struct UpstreamPreparation {
     mutating func receive(_ result: ResultSet?) throws(UpstreamFailure) {
         switch step {
         case .facts: try receiveFacts(result)
+        case .marks: try receiveMarks(result)
         case .sources: receiveSources(result)
         case .variables:
             let variables: [UpstreamVariables.Variable] = (0..<(result?.rows.count ?? 0)).compactMap { row in
@@ -296,6 +302,14 @@ package struct UpstreamPreparation {
         case .rowLimit, .room, .heartbeat, .checksum, .uuid, .semiSync, .register, .roles, .done: break
         }
         advance()
+    }
+
+    /// Refuses a server that a higher generation has claimed. The node's next poll finds the same mark, and stops this cluster.
+    private func receiveMarks(_ result: ResultSet?) throws(UpstreamFailure) {
+        guard let result, result.rows.count == 1, let mark = ServerMarks(parsing: result.text(row: 0, column: 0) ?? "").generation,
+            let found = mark.generation(of: ours.clusterID, at: facts.serverUUID), found > ours.generation
+        else { return }
+        throw .retry(.upstreamQueryFailed, "a later recovery of this cluster has claimed the upstream (generation \(found))")
     }
 
     /// Handles the result of SHOW REPLICA STATUS, which has a row for each replication channel.

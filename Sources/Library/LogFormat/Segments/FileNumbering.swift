@@ -21,8 +21,11 @@ package struct BinlogName: Hashable, Sendable {
     /// The base without Kingbus's suffixes. Names with the same stem are ordered by their numbers.
     package var stem: ArraySlice<UInt8> {
         var stem = base[...]
-        while stem.suffix(Self.suffix.count).elementsEqual(Self.suffix) { stem.removeLast(Self.suffix.count) }
-        return stem
+        while true {
+            stem = Generation.removingFileSuffix(from: stem)
+            guard stem.suffix(Self.suffix.count).elementsEqual(Self.suffix) else { return stem }
+            stem.removeLast(Self.suffix.count)
+        }
     }
 
     /// As MySQL writes it.
@@ -36,25 +39,30 @@ package struct BinlogName: Hashable, Sendable {
 /// How the files of an epoch continue the numbers of the earlier ones: `binlog_kb.000006` follows `binlog.000005`.
 ///
 /// Tools compare names and count them down, so the numbers go on. The base is not a server's, because the new server will use the same
-/// numbers for other files.
+/// numbers for other files. After a recovery the base ends with the generation instead, because the old cluster may use them, too.
 package struct FileNumbering: Hashable, Sendable {
-    private enum Tag { static let first: UInt16 = 1, served: UInt16 = 2, lowest: UInt16 = 3 }
+    private enum Tag { static let first: UInt16 = 1, served: UInt16 = 2, lowest: UInt16 = 3, earlierBase: UInt16 = 4 }
 
     /// The epoch's first file, by the upstream's name and by the name that consumers see.
     private let first: BinlogName
     private let served: BinlogName
     /// The first number that any epoch has served with this base.
     private let lowest: UInt64
+    /// The base of the numbers below ``lowest``. It is nil, and not stored, if it is this base without ``BinlogName/suffix``.
+    private let earlierBase: [UInt8]?
 
     /// Nil if the epoch's first file, or the last one before it, has no number that MySQL could have given it.
     init?(beginningWith file: [UInt8], after state: LogState) {
         guard let first = BinlogName(file), let last = BinlogName(state.servedFile), max(first.number, last.number) < UInt32.max else {
             return nil
         }
-        let continued = state.fileNumbering.flatMap { $0.served.base == last.base ? $0 : nil }
+        let generation = state.settings.failover.generation
+        let recoveredBase = generation == .first ? nil : Array(Generation.removingFileSuffix(from: last.base[...])) + generation.fileSuffix
+        let continued = state.fileNumbering.flatMap { $0.base == last.base && recoveredBase ?? last.base == last.base ? $0 : nil }
         self.first = first
-        served = BinlogName(base: continued == nil ? last.base + BinlogName.suffix : last.base, number: last.number + 1)
+        served = BinlogName(base: continued?.base ?? recoveredBase ?? last.base + BinlogName.suffix, number: last.number + 1)
         lowest = continued?.lowest ?? served.number
+        earlierBase = continued?.earlierBase ?? (recoveredBase == nil ? nil : last.base)
     }
 
     /// The base of the names that consumers see.
@@ -71,7 +79,7 @@ package struct FileNumbering: Hashable, Sendable {
     /// The file that a tool means if it has counted down to a number from before this base; nil for other names.
     package func earlierFile(calledBy file: [UInt8]) -> [UInt8]? {
         guard let name = BinlogName(file), name.base == base, name.number < lowest else { return nil }
-        return BinlogName(base: base.dropLast(BinlogName.suffix.count), number: name.number).bytes
+        return BinlogName(base: earlierBase ?? base.dropLast(BinlogName.suffix.count), number: name.number).bytes
     }
 
     func encoded() -> [UInt8] {
@@ -79,21 +87,24 @@ package struct FileNumbering: Hashable, Sendable {
         writer.field(Tag.first, first.bytes)
         writer.field(Tag.served, served.bytes)
         writer.field(Tag.lowest, lowest)
+        if let earlierBase { writer.field(Tag.earlierBase, earlierBase) }
         return writer.bytes
     }
 
     init(decoding bytes: RawSpan) throws(CodecError) {
         var (first, served, lowest): (BinlogName?, BinlogName?, UInt64?) = (nil, nil, nil)
+        var earlierBase: [UInt8]?
         var fields = TaggedFieldReader(bytes)
         while let value = try fields.next() {
             switch fields.tag {
             case Tag.first: first = BinlogName(value.array)
             case Tag.served: served = BinlogName(value.array)
             case Tag.lowest: lowest = try fields.integer(value)
+            case Tag.earlierBase: earlierBase = value.array
             default: throw fields.unknownField()
             }
         }
         guard let first, let served, let lowest else { throw CodecError(.invalid, at: 0, "the file numbering is incomplete") }
-        (self.first, self.served, self.lowest) = (first, served, lowest)
+        (self.first, self.served, self.lowest, self.earlierBase) = (first, served, lowest, earlierBase)
     }
 }

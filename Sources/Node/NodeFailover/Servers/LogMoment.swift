@@ -19,11 +19,13 @@ struct LogMoment: Sendable {
     var isLeader = true
     /// Whether the cluster is configured to read the primary's binlog; false after `upstream stop`.
     var isStarted = true
+    /// See ``FailoverSettings/awaitsClaim``.
+    var awaitsClaim = false
     /// Returns the time since the first of some transactions was committed, in seconds; nil if that is not known. It may wait for the disk.
     var ageOfFirst: @Sendable (GTIDSet) -> UInt64? = { _ in 0 }
 
     /// See ``ObservedServer/isUnattended``.
-    var isUnattended: Bool { !isStarted || !isCurrent }
+    var isUnattended: Bool { !isStarted || !isCurrent || awaitsClaim }
 }
 
 /// The node's functions that give failover two times: how far this node's log lags behind the cluster, and when a transaction committed.
@@ -48,7 +50,8 @@ package struct LogTimes: Sendable {
         let state = snapshot.state
         return LogMoment(
             required: state.requiredOfServers, index: state.index, eventBytes: snapshot.eventBytes,
-            isCurrent: ageSeconds() < LogMoment.currentSeconds, isLeader: isLeader, isStarted: state.settings.upstream.isStarted
+            isCurrent: ageSeconds() < LogMoment.currentSeconds, isLeader: isLeader, isStarted: state.settings.upstream.isStarted,
+ awaitsClaim: state.settings.failover.awaitsClaim
         ) { gtids in
             let waiter = Waiter<UInt64?>()
             let deadline = MonotonicTime.inMilliseconds(Self.searchTimeout)

@@ -286,6 +286,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             if scope == .all, facts.isReadOnly || facts.isReplicating, !facts.hasBackupLock {
                 facts.hasBackupLock = try WaitingFlush.exists(at: connection)
             }
+            let sessions = log().awaitsClaim ? try connection.query("SHOW PROCESSLIST") : nil
+            facts.otherLeaderHost = sessions.flatMap { SessionList($0, ownID: connection.connectionID).otherLeaderHost }
             let countsSessions = !mayDeadlock && monitor.locked { shared.isPrimary && shared.isCloselyPolled }
             progress.sessions = countsSessions ? try SessionCounts.read(of: facts, over: connection) ?? progress.sessions : nil
             // An operator may have disabled a scheduled event just before a switchover, and the new primary must not enable it.

@@ -289,6 +289,13 @@ struct ServerSession {
         try run(&batch, failure: failure)
     }
 
+    /// Commits the ``Generation/firstTransaction``. An empty transaction needs no writable server.
+    func commitFirstTransaction() throws(ServerTaskError) {
+        try cover(target.generation.firstTransaction)
+        // The session cannot run another statement with the GTID of its last transaction.
+        try run("SET SESSION gtid_next = AUTOMATIC")
+    }
+
     /// Runs and empties a batch. `failure` begins the reason of an error, and the refusal `allowed` is not an error.
     private func run(_ batch: inout StatementBatch, failure: String, allowing allowed: ErrorCode? = nil) throws(ServerTaskError) {
         var refusal: ErrorPacket?

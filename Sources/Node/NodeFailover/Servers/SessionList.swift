@@ -7,6 +7,8 @@ struct SessionList {
     struct Session {
         var id: UInt32
         var user: String
+        /// The client's address without its port.
+        var host: String
         var command: String
         var state: String
         /// The beginning of its statement.
@@ -18,12 +20,13 @@ struct SessionList {
 
         /// Whether it waits for a metadata lock, a table lock or a flush. A wait for a row lock has no state of its own.
         var isBlocked: Bool { state.hasPrefix("Waiting for ") && (state.hasSuffix(" lock") || state.hasSuffix(" flush")) }
+        var isDump: Bool { command.hasPrefix("Binlog Dump") }
         /// Whether it was killed, and has yet to exit.
         var isKilled: Bool { command == "Killed" }
     }
 
     let all: [Session]
-    private let ownID: UInt32
+    let ownID: UInt32
 
     /// The names that MySQL shows for the event scheduler, and for clients that have not logged in yet.
     private static let otherUsers: Set<String> = ["event_scheduler", "unauthenticated user"]
@@ -35,7 +38,7 @@ struct SessionList {
             func text(_ column: String) -> String { rows.text(row: row, column: column) ?? "" }
             return UInt32(text("Id")).map {
                 Session(
-                    id: $0, user: text("User"), command: text("Command"), state: text("State"), text: text("Info"),
+                    id: $0, user: text("User"), host: text("Host").replacing(/:[0-9]+$/, with: ""), command: text("Command"), state: text("State"), text: text("Info"),
                     seconds: UInt64(text("Time")) ?? 0,
                     isReplication: text("User") == "system user" || applierAccounts.contains("'\(text("User"))'@'\(text("Host"))'"))
             }

@@ -145,7 +145,9 @@ final class BinlogFiles: Sendable {
             if let found = try find(target, in: segment, parts(segment), &next, snapshot) { return found }
         }
         // No later file will have one of the upstream's own names.
-        guard state.otherName(ofUpstreamFile: target.file) == nil else { throw DumpFailure.unknownFile }
+        guard state.otherName(ofUpstreamFile: target.file) == nil, !state.isOfReplacedCluster(target.file) else {
+            throw DumpFailure.unknownFile
+        }
         guard canWait, next == nil, target.isComparable(to: end), target.isAtOrAfter(end) else { throw DumpFailure.unknownFile }
         return place
     }

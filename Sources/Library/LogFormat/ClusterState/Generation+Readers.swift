@@ -1,0 +1,43 @@
+import Common
+
+/// What distinguishes the generations for readers. The old and the new cluster may give one GTID or one file number to different things.
+extension Generation {
+    /// The bytes of "king".
+    private static let sourcePrefix: UInt64 = 0x6b69_6e67
+    private static let suffixPrefix: [UInt8] = Array("_g".utf8)
+    private static let suffixDigits: Int = 12
+
+    /// The empty transaction that the primary commits after the claim. A reader that has it has left the old cluster without any
+    /// transaction that this one lacks.
+    package var firstTransaction: GTIDSet {
+        var set = GTIDSet()
+        if let gtid = GTID(source: SourceID(high: Self.sourcePrefix << 32 | time, low: random), number: 1) { set.insert(gtid) }
+        return set
+    }
+
+    /// The end of the base of its binlog files' names, such as `_g6b40b62de412`. That of a later generation sorts after it.
+    var fileSuffix: [UInt8] {
+        let digits = Array(String(time << 16 | random & 0xffff, radix: 16).utf8)
+        return Self.suffixPrefix + repeatElement(UInt8(ascii: "0"), count: Self.suffixDigits - digits.count) + digits
+    }
+
+    /// The base of a file's name without the ``fileSuffix`` of any generation.
+    static func removingFileSuffix(from base: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+        let suffix = base.suffix(suffixPrefix.count + suffixDigits)
+        guard suffix.count == suffixPrefix.count + suffixDigits, suffix.starts(with: suffixPrefix),
+            suffix.suffix(suffixDigits).allSatisfy("0123456789abcdef".utf8.contains)
+        else { return base }
+        return base.dropLast(suffix.count)
+    }
+}
+
+extension LogState {
+    /// Whether a file that the log has not reached can only be one of the cluster from before a recovery. This cluster continues the
+    /// present base, or changes to one with its generation.
+    package func isOfReplacedCluster(_ file: [UInt8]) -> Bool {
+        guard let recovery = settings.failover.recovery, recovery.generation != .first, let base = BinlogName(file)?.base else {
+            return false
+        }
+        return base != BinlogName(servedFile)?.base && !base.reversed().starts(with: recovery.generation.fileSuffix.reversed())
+    }
+}
