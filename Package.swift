@@ -290,7 +290,7 @@ let package = Package(
         // The log, on a disk that crashes at every byte.
         tests("LogTests", ["Common", "LogFormat", "LogStore", "TestSupport"]),
         // The client, with a scripted server.
-        tests("MySQLClientTests", ["Common", "MySQLClient", "MySQLWire", "TestSupport"]),
+        tests("MySQLClientTests", ["Common", "LogFormat", "MySQLClient", "MySQLWire", "TestSupport"]),
         // S3 and folders as stores.
         tests("ObjectStoreTests", ["CAllocations", "Common", "ObjectStore", "TestSupport", nioCore, nioPosix, nioSSL]),
         // The archive's objects, in a store in memory.

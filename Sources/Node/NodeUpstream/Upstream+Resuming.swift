@@ -25,7 +25,7 @@ extension Upstream {
     /// Reads the log's last transaction on another thread. `completion` gets it on `loop`, or nil if the dump must use GTIDs alone.
     func findResumption(completion: @escaping (Resumption?) -> Void) {
         loop.preconditionInEventLoop()
-        guard mayResume, let serverUUID = sourceUUID else { return completion(nil) }
+        guard mayResume, !committed.snapshot.state.needsNamesOfGeneration, let serverUUID = sourceUUID else { return completion(nil) }
         let catalog = consensus.log.catalog
         let state = committed.snapshot.state
         NIOThreadPool.singleton.runIfActive(eventLoop: loop) { try catalog.lastTransaction(of: state) }

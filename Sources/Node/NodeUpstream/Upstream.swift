@@ -407,8 +407,9 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
     }
 
     /// Whether a server's events begin a new epoch of the log, because the log is empty or its last events come from another server.
+    /// The first dump after a recovery may also need one; see ``LogState/needsNamesOfGeneration``.
     private func beginsEpoch(_ facts: UpstreamPreparation.Facts, after state: LogState) -> Bool {
-        guard state.epoch > 0 else { return true }
+        guard state.epoch > 0, !state.needsNamesOfGeneration else { return true }
         if let isSource = isSource(facts.serverUUID, of: state) { return !isSource }
         // A log that release 0.1.0 wrote does not name the server. But each server writes its server_id into its binlog files.
         guard let header = try? EventHeader(decoding: state.formatDescription.span.bytes) else { return false }

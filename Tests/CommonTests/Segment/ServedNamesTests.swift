@@ -47,6 +47,34 @@ import Testing
         #expect(ServedNames.epoch(of: Array(name.utf8)) == epoch)
     }
 
+    @Test func `files after a recovery have names that the old cluster cannot have used`() throws {
+        var state = try state(file: "binlog.000005")
+        func beginEpoch() throws -> String {
+            let before = served(state)
+            state.beginEpoch(state.nextEpoch, with: Array("binlog.000001".utf8))
+            #expect(before < served(state) && !state.needsNamesOfGeneration)
+            #expect(BinlogName(state.servedFile).map { Array($0.stem) } == Array("binlog".utf8))
+            #expect(try LogState(decoding: state.encoded().span.bytes) == state)
+            return served(state)
+        }
+        func recover(at time: UInt64) {
+            var recovery = Recovery(generation: Generation(after: .first, at: time, random: 0xabcd_ef01), former: .first, forkIndex: 1)
+            recovery.stage = .claimed
+            state.settings.failover.recovery = recovery
+            #expect(state.needsNamesOfGeneration)
+        }
+        #expect(try beginEpoch() == "binlog_kb.000006" && !state.isOfReplacedCluster(Array("binlog_kb_kb.000009".utf8)))
+        recover(at: 0x6b40_b62d)
+        #expect(try beginEpoch() == "binlog_kb_g6b40b62def01.000007")
+        #expect(try beginEpoch() == "binlog_kb_g6b40b62def01.000008")
+        #expect(state.isOfReplacedCluster(Array("binlog_kb.000009".utf8)))
+        #expect(!state.isOfReplacedCluster(Array("binlog_kb_g6b40b62def01.000009".utf8)))
+        recover(at: 0x6b40_b700)
+        #expect(try beginEpoch() == "binlog_kb_g6b40b700ef01.000009")
+        let earlier = state.fileNumbering?.earlierFile(calledBy: Array("binlog_kb_g6b40b700ef01.000008".utf8))
+        #expect(earlier == Array("binlog_kb_g6b40b62def01.000008".utf8))
+    }
+
     @Test func `later files have later names, whatever the servers call them`() throws {
         var state = try state(file: "mysql-bin.000005")
         let steps: [(beginsEpoch: Bool, file: String, served: String)] = [

@@ -1,5 +1,6 @@
 import Common
 import LogFormat
+import MySQLClient
 import MySQLWire
 import Testing
 
@@ -60,6 +61,16 @@ import Testing
             }
         } catch { outcome = error.code }
         #expect(outcome == expected)
+    }
+
+    @Test(arguments: [(4, true), (5, false), (6, false)] as [(UInt64, Bool)])
+    func `a primary that a higher generation has claimed gets no dump`(time: UInt64, isRefused: Bool) throws {
+        var (ours, marks) = (ours(), ServerMarks(parsing: ""))
+        (ours.primaryUUID, ours.generation) = (Self.uuid, Generation(after: .first, at: time, random: 0))
+        marks.generation = GenerationMark(Generation(after: .first, at: 5, random: 0), clusterID: ours.clusterID, serverUUID: Self.uuid)
+        var preparation = UpstreamPreparation(ours)
+        try preparation.receive(facts())
+        #expect(((try? preparation.receive(row([marks.text]))) == nil) == isRefused)
     }
 
     /// A replica's answer about its only channel.
@@ -207,9 +218,9 @@ import Testing
         var log = ours(executed: "1-3")
         (log.primaryUUID, log.ownSources) = (isRegistered ? Self.uuid : "", isKnown ? [Self.uuid, stranger] : [Self.uuid])
         var preparation = UpstreamPreparation(log)
-        // A registered primary is also asked whether it is full.
+        // A registered primary is also asked for its marks, and whether it is full.
         let failure = run(
-            &preparation, facts: facts(purged: "\(stranger):1-5"), executed: "\(Self.uuid):1-9,\(stranger):1-5", expected: 10)
+            &preparation, facts: facts(purged: "\(stranger):1-5"), executed: "\(Self.uuid):1-9,\(stranger):1-5", expected: 11)
         #expect(failure?.code == (isRead ? nil : "purged"))
     }
 
