@@ -71,7 +71,17 @@ final class FailoverEnvironment: Sendable {
             settings: state.settings, log: state.executed, required: state.requiredOfServers, purged: snapshot.purged, responses: responses,
             lastResponses: monitor.lastResponses, formerReaders: monitor.formerReaders.mapValues { $0.besides(state) },
             refusingLogins: Set(monitor.loginFailures.keys), requested: changedByOperator, witnesses: primary == nil ? nil : witnesses,
-            dump: dump, isPortClosed: primary.map(monitor.isPortClosed) ?? false, address: address, now: UnixTime.now.seconds)
+            dump: dump, isPortClosed: primary.map(monitor.isPortClosed) ?? false, address: address, now: UnixTime.now.seconds,
+            generations: generations(after: state.settings.failover.generation))
+    }
+
+    private func generations(after claimed: Generation) -> FailoverObservation.Generations {
+        let watch = consensus.generations
+        let reports = watch.abandoned.map { report in
+            let place = report.files.isEmpty ? "" : "in \(report.files.joined(separator: ", "))"
+            return AbandonedTransactions(generation: claimed, holder: report.node, gtids: report.gtids, times: report.times, place: place)
+        }
+        return FailoverObservation.Generations(isReplaced: watch.replacement != nil, signsOfLife: watch.signsOfLife, reports: reports)
     }
 
     /// Reports what the servers show of other clusters to the ``GenerationWatch``. Another server at a registered address does not count.

@@ -81,7 +81,12 @@ final class StepWriter: Sendable {
         guard consensus.term == term else { return completion(.rejected) }
         func apply(_ settings: inout ClusterSettings) throws {
             let last = settings.failover.primary
+            let awaitedClaim = settings.failover.awaitsClaim
             guard change(&settings) else { throw Outdated() }
+            if awaitedClaim, !settings.failover.awaitsClaim {
+                let signature = consensus.generations.signature(for: settings.failover.generation)
+                settings.failover.recovery?.signature = signature
+            }
             guard let step = settings.failover.primary, step != last else { return }
             proposed.withLock { $0 = (step, term) }
         }
@@ -124,6 +129,10 @@ final class StepWriter: Sendable {
         case .beginReset(let name, _): logger.warning("the binlog of \(name) will be reset", metadata: metadata)
         case .endReset(let name): logger.notice("\(name) can be promoted again", metadata: metadata)
         case .checked(let gtids, let name): logger.info("\(name) has no changes of the rolled-back \(gtids.brief)", metadata: metadata)
+        case .claim(let name, _, _): logger.notice("the recovered cluster has claimed its generation for \(name)", metadata: metadata)
+        case .inherit: logger.notice("the recovered log has all transactions of the primary", metadata: metadata)
+        case .compared(let name, _): logger.info("\(name) has no transactions that the recovered cluster lacks", metadata: metadata)
+        case .abandon(let transactions, _, _): logger.error("\(transactions.summary)", metadata: metadata)
         case .standing(.held, let name, _, let reason, _):
             logger.error("\(name) is held until an operator acts: \(reason)", metadata: metadata)
         case .standing(let standing, let name, _, _, _): logger.notice("the former primary \(name) \(standing.text)", metadata: metadata)
@@ -144,6 +153,10 @@ extension FailoverDecision.Change {
         case .beginReset: "resetting"
         case .endReset: "reset"
         case .checked: "checked"
+        case .claim: "claimed"
+        case .inherit: "inherited"
+        case .compared: "compared"
+        case .abandon: "abandoned"
         case .stopAcknowledging: "\(PrimaryStep.Step.closed)"
         case .choose: "\(PrimaryStep.Step.chosen)"
         case .standing(let standing, _, _, _, _): "\(standing)"

@@ -42,7 +42,7 @@ extension FailoverSimulation {
             formerReaders: hasMishaps ? ["db1": [DirectReader(serverID: 7, serverUUID: "")]] : [:],
             refusingLogins: Set(servers.filter { $0.answers && $0.refusesLogins }.map(\.name)), requested: requests.servers(in: recent),
             witnesses: witnesses, dump: seenDump, isPortClosed: sabotage != .ignoresDraining && ports[primary]?.isClosed == true,
-            address: Self.nodes[0], now: wallClock)
+            address: Self.nodes[0], now: wallClock, generations: FailoverObservation.Generations())
     }
 
     func seconds(since time: UInt64) -> Double { Double(now - time) / 1e6 }

@@ -65,6 +65,8 @@ extension FailoverSettings {
     /// The event ``HistoryEvent/Kind/chosen`` is not among them: only the leader knows why it has chosen a server.
     fileprivate func primaryEvents(since old: FailoverSettings) -> [HistoryEvent] {
         guard let last = old.primary, let step = primary else { return [] }
+        // A claim skips steps, and adds its own events.
+        guard !old.awaitsClaim else { return [] }
         let name = step.server
         switch (last.step, step.step) {
         case (.open, .leaving):
@@ -105,7 +107,7 @@ extension FailoverSettings {
             }
             if last.durability != .suspect, server.durability == .suspect { add(.held, "is suspect: \(Durability.suspicion)") }
             if last.durability == .suspect, server.durability != .suspect { add(.server, "is no longer suspect") }
-            guard last.standing != server.standing else { continue }
+            guard last.standing != server.standing, !old.awaitsClaim else { continue }
             switch server.standing {
             case .held: add(.held, "is held until an operator acts: \(server.reason)")
             case .undone: add(.undone, "had its errant transactions rolled back: \(server.surplus)")

@@ -24,7 +24,8 @@ extension ClusterSettings {
 }
 
 extension FailoverSettings {
-    fileprivate var covered: GTIDSet { covers.values.reduce(GTIDSet()) { $0.union($1) } }
+    /// The GTIDs whose transactions were rolled back or accepted at any server, or were abandoned in a recovery.
+    package var covered: GTIDSet { covers.values.reduce(GTIDSet()) { $0.union($1) } }
 
     /// The GTIDs whose transactions were rolled back or accepted at other servers than the one with this `server_uuid`.
     package func covered(besides serverUUID: String) -> GTIDSet { covered.subtracting(covers[serverUUID] ?? GTIDSet()) }

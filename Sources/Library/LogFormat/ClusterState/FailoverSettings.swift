@@ -25,7 +25,8 @@ public struct FailoverSettings: Hashable, Sendable {
     public internal(set) var undone = GTIDSet()
 
     /// By `server_uuid`: the transactions that were rolled back at that server, or that an operator has let it keep. The log has empty
-    /// transactions with their GTIDs, or is about to get them. An entry stays after its server is removed.
+    /// transactions with their GTIDs, or is about to get them. An entry stays after its server is removed. The empty key has
+    /// the ``AbandonedTransactions``.
     var covers: [String: GTIDSet] = [:]
     /// By `server_uuid`: what was ``RegisteredServer/unchecked`` when that server was removed. No set is empty.
     package internal(set) var uncheckedAtRemoved: [String: GTIDSet] = [:]
@@ -68,7 +69,7 @@ public struct FailoverSettings: Hashable, Sendable {
         isAutomatic && automaticChanges.count { $0 + Self.automaticPeriod > now } < policy.maxPerHour
     }
 
-    fileprivate mutating func setStanding(
+    mutating func setStanding(
         _ standing: RegisteredServer.Standing, of name: String, surplus: GTIDSet = GTIDSet(), reason: String = ""
     ) {
         // Once it is a member again, empty transactions have these GTIDs.
@@ -273,6 +274,9 @@ extension ClusterSettings {
         failover.recovery = old.recovery.map {
             var recovery = $0
             (recovery.generation, recovery.stage) = (old.generation, .claimed)
+            recovery.formerEpoch = 0
+            // No primary is left whose transactions could be inherited, so there is nothing to compare a server with.
+            if recovery.inherited == nil { recovery.uncompared = [] }
             return recovery
         }
         // These transactions are still needed, because the server may be registered again, or be the upstream.

@@ -15,6 +15,13 @@ extension Generation {
         return set
     }
 
+    /// The members of a set that are the ``firstTransaction`` of any generation.
+    package static func firstTransactions(in gtids: GTIDSet) -> GTIDSet {
+        var set = GTIDSet()
+        for entry in gtids.entries where entry.source.high >> 32 == sourcePrefix { set.insert(source: entry.source, range: 1...1) }
+        return set.intersection(gtids)
+    }
+
     /// The end of the base of its binlog files' names, such as `_g6b40b62de412`. That of a later generation sorts after it.
     var fileSuffix: [UInt8] {
         let digits = Array(String(time << 16 | random & 0xffff, radix: 16).utf8)

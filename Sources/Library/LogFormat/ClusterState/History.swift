@@ -89,10 +89,12 @@ package struct HistoryEvent: Hashable, Sendable {
         package static let upstream = Kind(rawValue: "upstream")
         /// A bypass has begun or ended.
         package static let bypass = Kind(rawValue: "bypass")
+        /// Transactions were found that only the cluster from before a recovery had.
+        package static let abandoned = Kind(rawValue: "abandoned")
 
         package static let allCases = [
             leaving, failed, closed, chosen, promoted, undone, held, rejoined, covered, events, maintenance, server, settings, member,
-            upstream, cancelled, bypass,
+            upstream, cancelled, bypass, abandoned,
         ]
 
         /// Whether the leader runs the hook after such an event, with the kind's name as its argument.
@@ -148,7 +150,7 @@ package struct HistoryEvent: Hashable, Sendable {
 
 extension String {
     /// On one line, and with at most `maxBytes`. A longer text ends with "…".
-    fileprivate func shortened(to maxBytes: Int) -> String {
+    func shortened(to maxBytes: Int) -> String {
         let line = onOneLine
         guard line.utf8.count > maxBytes else { return line }
         var byteCount = "…".utf8.count

@@ -23,8 +23,38 @@ package struct Recovery: Hashable, Sendable {
     /// The nodes that the leader calls, to watch them before the claim, and to stop them after it.
     package var formerMembers: Membership = Membership()
 
+    /// The primary's epoch before the claim; 0 unless this log has made the claim, for servers that are still registered.
+    package internal(set) var formerEpoch: UInt64 = 0
+    /// The transactions that the log had at the claim.
+    package internal(set) var recovered: GTIDSet = GTIDSet()
+    /// The transactions with which this generation begins: all that the log had once it had read the primary's, and the
+    /// ``Generation/firstTransaction``. Nil until then. All other transactions of the old cluster are abandoned, even if the log gets
+    /// their GTIDs later.
+    package internal(set) var inherited: GTIDSet?
+    /// The primary's `server_uuid` if it was writable when ``inherited`` was set, otherwise empty. Both clusters may have read its later
+    /// transactions.
+    package internal(set) var continuingUUID: String = ""
+    /// The `server_uuid` of each server that was registered at a recovery, sorted.
+    package internal(set) var sources: [String] = []
+    /// The `server_uuid` of each server that the leader has yet to compare with ``inherited``, sorted. Such a server gets no events. It
+    /// stays here after its removal, because it may be registered again.
+    package internal(set) var uncompared: [String] = []
+    /// The oldest first, also those of earlier recoveries. They stay for good, because a reader may have received them.
+    package internal(set) var abandoned: [AbandonedTransactions] = []
+
+    /// The primary's epoch after the claim. It is the generation's time, so that it is above every epoch of the old cluster.
+    package var claimedEpoch: UInt64 { max(formerEpoch + 1, generation.time) }
+    package var abandonedGTIDs: GTIDSet { abandoned.reduce(GTIDSet()) { $0.union($1.gtids) } }
+
     package init(generation: Generation, former: Generation, forkIndex: UInt64) {
         (self.generation, self.former, self.forkIndex) = (generation, former, forkIndex)
+    }
+
+    /// A recovery of a log with these settings. It keeps what an earlier recovery has found out about servers and transactions.
+    package init(generation: Generation, of failover: FailoverSettings, forkIndex: UInt64) {
+        self.init(generation: generation, former: failover.generation, forkIndex: forkIndex)
+        guard let earlier = failover.recovery else { return }
+        (sources, uncompared, abandoned) = (earlier.sources, earlier.uncompared, earlier.abandoned)
     }
 
     /// Sets ``formerMembers`` from the recovered log. Only those of the last cluster that had authority count as voters.
@@ -46,6 +76,12 @@ extension FailoverSettings {
 
     /// Whether the cluster was recovered, and has not claimed its generation yet.
     package var awaitsClaim: Bool { recovery?.stage == .waiting }
+
+    /// Whether the cluster was recovered, and its log may still lack transactions that the old cluster has confirmed.
+    package var isInheriting: Bool { recovery.map { $0.inherited == nil && ($0.stage == .waiting || $0.formerEpoch > 0) } ?? false }
+
+    /// Whether a server may have transactions that only the cluster from before a recovery had.
+    package func isUncompared(_ serverUUID: String) -> Bool { recovery?.uncompared.contains(serverUUID) == true }
 }
 
 // MARK: - Bytes
@@ -53,6 +89,8 @@ extension FailoverSettings {
 extension Recovery {
     private enum Tag {
         static let generation: UInt16 = 1, former: UInt16 = 2, stage: UInt16 = 3, forkIndex: UInt16 = 4, signature: UInt16 = 5
+        static let formerEpoch: UInt16 = 6, recovered: UInt16 = 7, inherited: UInt16 = 8, continuingUUID: UInt16 = 9
+        static let source: UInt16 = 10, uncompared: UInt16 = 11, abandoned: UInt16 = 12
         static let formerMembers: UInt16 = 20
     }
 
@@ -63,6 +101,13 @@ extension Recovery {
         writer.field(Tag.stage, stage.rawValue)
         writer.field(Tag.forkIndex, forkIndex)
         if !signature.isEmpty { writer.field(Tag.signature, signature) }
+        if formerEpoch > 0 { writer.field(Tag.formerEpoch, formerEpoch) }
+        if !recovered.isEmpty { writer.field(Tag.recovered, recovered.encoded()) }
+        if let inherited { writer.field(Tag.inherited, inherited.encoded()) }
+        if !continuingUUID.isEmpty { writer.field(Tag.continuingUUID, continuingUUID) }
+        for serverUUID in sources { writer.field(Tag.source, serverUUID) }
+        for serverUUID in uncompared { writer.field(Tag.uncompared, serverUUID) }
+        for transactions in abandoned { writer.field(Tag.abandoned, transactions.encoded()) }
         if !formerMembers.members.isEmpty { writer.field(Tag.formerMembers, formerMembers.encoded()) }
         return writer.bytes
     }
@@ -77,6 +122,13 @@ extension Recovery {
             case Tag.stage: stage = try fields.word(value)
             case Tag.forkIndex: forkIndex = try fields.integer(value)
             case Tag.signature: signature = value.array
+            case Tag.formerEpoch: formerEpoch = try fields.integer(value)
+            case Tag.recovered: recovered = try GTIDSet(decoding: value)
+            case Tag.inherited: inherited = try GTIDSet(decoding: value)
+            case Tag.continuingUUID: continuingUUID = value.string
+            case Tag.source: sources.append(value.string)
+            case Tag.uncompared: uncompared.append(value.string)
+            case Tag.abandoned: abandoned.append(try AbandonedTransactions(decoding: value))
             case Tag.formerMembers: formerMembers = try Membership(decoding: value)
             default: throw fields.unknownField()
             }

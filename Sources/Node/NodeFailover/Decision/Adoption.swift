@@ -25,6 +25,9 @@ package struct Adoption: Sendable {
 
     package init(of server: RegisteredServer, _ view: FailoverDecision.View) throws(Refusal) {
         let decision = FailoverDecision(view)
+        guard !view.settings.awaitsClaim else {
+            throw .unsuitable("the recovery has not ended; continue it with kingbus-ctl failover --force --to \(server.name)")
+        }
         guard view.settings.maintenance(of: server.name, at: view.now) == nil else { throw .unsuitable("it is in maintenance") }
         guard let facts = decision.changeable(server.name) else {
             throw .unsuitable(decision.reasonNotToChoose(server) ?? "it does not respond")

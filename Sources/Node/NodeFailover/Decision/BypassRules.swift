@@ -127,7 +127,7 @@ struct BypassedPrimaryRules: ServerRuleList {
     /// The primary has restarted during its bypass, and is read-only. If somebody has set the semi-sync switch since the server started,
     /// the cause is not a restart: an operator has made the server read-only, and it stays so.
     private var continueAfterRestart: Action? {
-        guard facts.isYetToBeMadeWritable, facts.hasSavedSwitch else { return nil }
+        guard facts.isYetToBeMadeWritable, facts.hasSavedSwitch, !view.settings.isInheriting else { return nil }
         return decision.makeOthersReadOnly(besides: name) ?? perform(.makeWritableWithoutSemiSync)
     }
 

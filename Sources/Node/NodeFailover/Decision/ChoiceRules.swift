@@ -87,7 +87,9 @@ struct ChoiceRules: RuleList {
     /// The chosen server is a former primary, and has gained an errant transaction or lost a transaction since it was chosen. No other
     /// candidate is left, so the rules for a rejoin repair it.
     private var rejoin: Action? {
-        guard let server = view.settings[name], server.standing != .member, record.task == nil, let facts else { return nil }
+        guard let server = view.settings[name], server.standing != .member, record.task == nil, let facts,
+            !decision.awaitsComparison(server, facts)
+        else { return nil }
         return ServerRules(decision: decision, server: server, facts: facts).action
     }
 

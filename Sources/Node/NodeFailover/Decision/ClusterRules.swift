@@ -41,7 +41,8 @@ struct ClusterRules: RuleList {
     private var holdInMaintenance: Action? {
         guard primary != nil else { return nil }
         for server in view.settings.servers where view[server.name].state == .replica {
-            guard view.maintenance(of: server.name) ?? view.clusterMaintenance != nil, let facts = decision.observed(server.name)
+            guard view.maintenance(of: server.name) ?? view.clusterMaintenance != nil, let facts = decision.observed(server.name),
+                !decision.awaitsComparison(server, facts)
             else { continue }
             let action = ReplicaRules(decision: decision, server: server, facts: facts).action
             if case .change(.standing(.held, _, _, _, _)) = action { return action }

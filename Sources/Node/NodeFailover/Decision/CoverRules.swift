@@ -58,7 +58,8 @@ extension FailoverDecision {
     /// The next step of the ``CoverRules`` for any server, or the hold of a replica that has its rolled-back rows again.
     var checkCovers: Action? {
         for server in view.settings.servers where !server.unchecked.isEmpty && !server.isLeaving && view[server.name].task == nil {
-            guard let facts = observed(server.name) else { continue }
+            // After a recovery, the comparison holds such a server, and gives the cause.
+            guard let facts = observed(server.name), view.settings.isInheriting || !awaitsComparison(server, facts) else { continue }
             if let action = CoverRules(decision: self, server: server, facts: facts).action { return action }
         }
         for server in view.settings.servers where view[server.name].state == .replica && view[server.name].task == nil {

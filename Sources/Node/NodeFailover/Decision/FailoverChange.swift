@@ -31,10 +31,26 @@ extension FailoverDecision {
         case endReset(of: String)
         /// These GTIDs were rolled back at another server, and this server lacks their rows, so they no longer keep it from serving.
         case checked(GTIDSet, of: String)
+        /// Claim the generation of a recovery for this server; see ``FailoverDecision/claim(for:)``.
+        case claim(String, keepsPrimary: Bool, log: GTIDSet)
+        /// The log has all transactions of the first primary after a recovery; see ``Recovery/inherited``.
+        case inherit(GTIDSet, isPrimaryWritable: Bool)
+        /// A server has no transactions that only the old cluster had. If it was a primary there, it has to rejoin.
+        case compared(String, rejoins: Bool)
+        /// Record transactions that only the old cluster had, and hold the server that has them, if any.
+        case abandon(AbandonedTransactions, emptied: GTIDSet, hold: Hold?)
         /// A former primary enters the next stage of its rejoin, or a server is held. The labels are those of ``RegisteredServer``.
         case standing(
             RegisteredServer.Standing, of: String, surplus: GTIDSet = GTIDSet(), reason: String = "",
             holdCause: RegisteredServer.HoldCause = .other)
+    }
+
+    /// The hold of a server for abandoned transactions. The names are those of ``RegisteredServer``.
+    package struct Hold: Hashable, Sendable {
+        var name: String
+        var surplus: GTIDSet
+        var reason: String
+        var cause: RegisteredServer.HoldCause
     }
 }
 
@@ -62,6 +78,15 @@ extension FailoverDecision.Change {
         case .beginReset(let name, let kept): return settings.beginReset(of: name, keeping: kept)
         case .endReset(let name): return settings.endReset(of: name)
         case .checked(let gtids, let name): settings.recordCheck(of: gtids, at: name)
+        case .claim(let name, let keeps, let log): return settings.claim(for: name, keepsPrimary: keeps, log: log, at: now)
+        case .inherit(let log, let isWritable): return settings.inherit(log, isPrimaryWritable: isWritable)
+        case .compared(let name, let rejoins):
+            return settings.recordComparison(of: name) && (!rejoins || settings.setStanding(.fenced, of: name))
+        case .abandon(let transactions, let emptied, let hold):
+            guard settings.abandon(transactions, emptied: emptied, of: hold?.name, at: now) else { return false }
+            guard let hold else { return true }
+            return settings.recordComparison(of: hold.name)
+                && settings.hold(hold.name, because: hold.cause, errant: hold.surplus, reason: hold.reason)
         case .standing(let standing, let name, let errant, let reason, let cause):
             if standing == .held { return settings.hold(name, because: cause, errant: errant, reason: reason) }
             return settings.setStanding(standing, of: name, surplus: errant, reason: reason)

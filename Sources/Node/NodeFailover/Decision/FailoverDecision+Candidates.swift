@@ -35,8 +35,11 @@ extension FailoverDecision {
     }
 
     /// The manually promoted server that `servers adopt` has named, until the log names it as the primary. Its clients may write even while
-    /// Kingbus cannot reach it, so no other server may be chosen.
-    var adopted: String? { view.settings.primary?.cause == .adoption ? namedTarget : nil }
+    /// Kingbus cannot reach it, so no other server may be chosen. The same holds for the server that is named after a recovery, because it
+    /// may have confirmed commits that the log lacks.
+    var adopted: String? {
+        view.settings.primary?.cause == .adoption || view.settings.isInheriting && namedTarget != "" ? namedTarget : nil
+    }
 
     /// The server that an operator has named as the next primary, or an empty name; nil while there is a current primary.
     private var namedTarget: String? { view.settings.openPrimary == nil ? view.settings.primary?.target : nil }
@@ -68,6 +71,7 @@ extension FailoverDecision {
     package func reasonNotToChoose(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
         if let reason = reasonNotToPromote(server, isNamed: isNamed) { return reason }
         guard let facts = changeable(server.name), !isAdopted(server, facts, isNamed: isNamed) else { return nil }
+        guard !isHeir(server, facts, isNamed: isNamed) else { return nil }
         if server.standing != .member, facts.actsAsPrimary { return "it is a former primary and has not rejoined as a replica yet" }
         // The zone limits only an automatic failover that is under way, and not a server that an operator has named.
         let isAutomatic = view.settings.openPrimary == nil && view.settings.primary?.cause.isAutomatic == true
@@ -84,12 +88,35 @@ extension FailoverDecision {
         guard let facts = changeable(server.name) else {
             return view[server.name].facts.flatMap(server.reasonToLeaveAlone) ?? "it does not respond"
         }
-        if let reason = server.reasonToSuspect(facts) ?? server.reasonToCheck(facts) { return reason }
+        // Before a claim, the leader runs none of these checks. They would never end, so they only delay the promotion after it.
+        if !view.settings.awaitsClaim, let reason = pendingCheck(of: server, facts) { return reason }
         guard server.keptInReset == nil else { return "its binlog is being reset" }
         if let obstacle = facts.obstacles.first { return obstacle.problem }
         guard facts.areBinlogFiltersKnown else { return "its binlog filters could not be checked because its commits are slow" }
+        if isHeir(server, facts, isNamed: isNamed) { return reasonNotToInherit(from: server) }
         if isAdopted(server, facts, isNamed: isNamed) { return reasonNotToAdopt(server, facts) }
         return reasonInTransactions(of: server, facts, isNamed: isNamed)
+    }
+
+    /// Why a server's rows may differ from what its GTIDs show, as a clause; nil if nothing suggests that.
+    func pendingCheck(of server: RegisteredServer, _ facts: ObservedServer) -> String? {
+        if let reason = server.reasonToSuspect(facts) ?? server.reasonToCheck(facts) { return reason }
+        return view.settings.isInheriting ? nil : view.settings.reasonToCompare(server)
+    }
+
+    /// Whether the server is named as the first primary after a recovery, and has all required transactions. Its later ones are then not
+    /// errant: the old cluster may have confirmed them, and this cluster reads them after the promotion.
+    func isHeir(_ server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool = false) -> Bool {
+        view.settings.isInheriting && (isNamed || server.name == namedTarget) && server.surplus.isSubset(of: view.log)
+            && view.required.isSubset(of: facts.expected)
+    }
+
+    private func reasonNotToInherit(from server: RegisteredServer) -> String? {
+        guard server.standing != .held || server.isHeldForOwnTransactions else { return "it is held until an operator acts" }
+        guard server.standing != .undoing else { return "its errant transactions may be rolled back in part" }
+        let progress = view[server.name].progress
+        guard progress.forgotten.isEmpty else { return "it has lost transactions that it committed itself" }
+        return progress.gap.isEmpty ? nil : "it has skipped transactions"
     }
 
     private func reasonNotToReset(_ server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool) -> String? {

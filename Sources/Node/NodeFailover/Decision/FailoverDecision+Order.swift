@@ -107,6 +107,7 @@ extension FailoverDecision {
         switch change {
         case .choose(let name): return event(forChoiceOf: name)
         case .bypasses(let bypasses): return event(forBypasses: bypasses)
+        case .abandon(let transactions, _, let hold): return HistoryEvent(.abandoned, transactions.summary, subject: hold?.name ?? "")
         case .abortSwitchover:
             let name = view.settings.primary?.server ?? ""
             return HistoryEvent(.cancelled, "the switchover was aborted because \(reasonToAbort(name))", subject: name)

@@ -9,7 +9,9 @@ extension FailoverDecision {
     /// The next step for the first of these servers that needs one; nil if there is nothing to do.
     func reconcileReplicas() -> Action? {
         for server in view.settings.servers where ![.primary, .chosen].contains(view[server.name].state) {
-            guard view[server.name].task == nil, mayReconcile(server.name), let facts = changeable(server.name) else { continue }
+            guard view[server.name].task == nil, mayReconcile(server.name), let facts = changeable(server.name),
+                !awaitsComparison(server, facts)
+            else { continue }
             if let action = ServerRules(decision: self, server: server, facts: facts).action { return action }
         }
         return fenceFormerPrimary
@@ -19,7 +21,8 @@ extension FailoverDecision {
     /// server's clients would wait forever. A server that is being detached from Kingbus is left out, because no task may change it.
     var fenceFormerPrimary: Action? {
         for server in view.settings.servers where !server.isLeaving && [.left, .fenced].contains(view[server.name].state) {
-            guard view[server.name].isReady, let facts = observed(server.name), facts.actsAsPrimary else { continue }
+            guard view[server.name].isReady, let facts = observed(server.name), facts.actsAsPrimary, !awaitsComparison(server, facts)
+            else { continue }
             return RejoinRules(self, server, facts).action
         }
         return nil
@@ -66,7 +69,10 @@ extension FailoverDecision {
     }
 
     /// Whether the primary can commit empty transactions now. Unless the cluster reads its binlog, each attempt would hang without an ACK.
-    var canCover: Bool { view.settings.openPrimary.flatMap { changeable($0.name) }?.isReadOnly == false && view.isReadingBinlog }
+    var canCover: Bool {
+        view.settings.openPrimary.flatMap { changeable($0.name) }?.isReadOnly == false && view.isReadingBinlog
+            && !view.settings.isInheriting
+    }
 
     /// Whether a former primary could still be promoted again with all its transactions, in case the chosen server fails, too.
     func mayReturn(_ server: RegisteredServer, _ facts: ObservedServer) -> Bool {
@@ -80,7 +86,7 @@ extension FailoverDecision {
     func examineErrantTransactions(of server: RegisteredServer) -> Action? {
         let record = view[server.name]
         guard server.standing == .member, server.priority > 0, let facts = changeable(server.name), record.isReady,
-            record.evidence.reasonToHold == nil
+            record.evidence.reasonToHold == nil, !awaitsComparison(server, facts)
         else { return nil }
         let own = facts.executed.subtracting(view.log).committed(at: facts.serverUUID)
         if facts.isReadOnly { return proveExpendable(own, at: server, unprovedReason: Self.writtenToReplica) }

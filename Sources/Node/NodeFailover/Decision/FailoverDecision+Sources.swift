@@ -38,7 +38,7 @@ extension FailoverDecision {
         else { return nil }
         // The I/O thread has stopped with a network error, so try the next node. An operator's STOP REPLICA IO_THREAD during a failed
         // attempt looks the same. A plain STOP REPLICA does not, because it also stops the applier.
-        if channel.hasGivenUp, view.sources.all.contains(channel.source) {
+        if channel.hasGivenUp, view.sources.all.contains(channel.source) || view.sources.lost.contains(channel.source) {
             let others = view.sources.serving.drop { $0 != channel.source }.dropFirst()
             return .perform(.receive(from: others.first ?? first), on: server.name)
         }

@@ -5,7 +5,8 @@ import MySQLClient
 /// Decides what the leader does next with the registered MySQL servers: a failover, a switchover, a rejoin, or a repair of their settings.
 /// ``Failover`` builds a ``View`` from the cluster log and the last polls, carries out the ``next`` action, and decides again.
 ///
-/// The first rule that applies gives the action; see ``RuleList``. ``ClusterRules`` come first, and then ``StepRules``.
+/// The first rule that applies gives the action; see ``RuleList``. ``RecoveryRules`` come first, then ``ClusterRules``,
+/// and then ``StepRules``.
 ///
 /// Everything that must survive a leader change is in ``FailoverSettings``, which is part of the cluster log. So a new leader makes the
 /// same decision, and repeats at most one task at each server.
@@ -30,7 +31,10 @@ package struct FailoverDecision {
         self.trace = trace
     }
 
-    var next: Action { ClusterRules(decision: self).action ?? nextWithoutMaintenance }
+    var next: Action {
+        let action = RecoveryRules(decision: self).action ?? ClusterRules(decision: self).action ?? nextWithoutMaintenance
+        return action == .idle ? coverAbandoned ?? .idle : action
+    }
 
     /// What ``next`` would be without maintenance of the cluster.
     var nextWithoutMaintenance: Action {
@@ -51,6 +55,7 @@ package struct FailoverDecision {
 
     /// Whether a new primary is needed, and this node knows no candidate. Another node may reach one, and should then become the leader.
     var lacksCandidate: Bool {
+        guard view.hasAuthority else { return false }
         // After a task, a server has no facts until its next poll. That is no reason for a leader change.
         guard view.servers.values.allSatisfy({ !$0.awaitsResponse || $0.isBackingOff }) else { return false }
         guard view.settings.openPrimary != nil else { return view.settings.primary != nil && candidates(besides: []).isEmpty }
@@ -58,7 +63,8 @@ package struct FailoverDecision {
     }
 
     var waitForAdopted: Action? {
-        adopted.map { .wait(for: "\($0), which was promoted manually, or for an operator to specify another server") }
+        let role = view.settings.isInheriting ? "was named after the recovery" : "was promoted manually"
+        return adopted.map { .wait(for: "\($0), which \(role), or for an operator to specify another server") }
     }
 
     func waitForTask(of name: String) -> Action? { view[name].task.map { .wait(for: "\(name) to \($0.goal)") } }
@@ -81,6 +87,7 @@ package struct FailoverDecision {
 
     /// Why only an operator may replace the primary; nil if automatic failover is allowed, even if there is no candidate.
     package var reasonNotToReplace: String? {
+        if !view.hasAuthority { return view.isReplaced ? "the cluster was replaced" : "the recovery has not ended" }
         if !view.settings.isAutomatic { return "automatic failover is disabled" }
         if let maintenance = view.settings.maintenanceOfPrimary(at: view.now) { return "\(maintenance.subject) is in maintenance" }
         guard view.settings.mayChangeAutomatically(at: view.now) else {

@@ -18,6 +18,8 @@ struct FailoverMemory: Sendable {
     /// When this leader stopped acknowledging the primary in a switchover; nil if the last change was a failover, or if an operator has
     /// named another target since. Only while it is set can the switchover revert.
     private var switchoverAt: NIODeadline?
+    /// See ``FailoverDecision/View/watchSeconds``.
+    private var watchedSince: NIODeadline?
     private var bypassProgress = BypassProgress()
     private var switchoverWait = ""
     private var eventsRetryTime = NIODeadline.uptimeNanoseconds(0)
@@ -49,7 +51,11 @@ struct FailoverMemory: Sendable {
             self[name].updateStanding(view.settings[name]?.standing, isInMaintenance: view.maintenance(of: name) != nil, at: now)
             self[name].fillIn(&view[name], with: responses[name], notBefore: beganAt, at: now)
         }
-        wasLeaving = step.step == .leaving && view[step.server].facts?.isSuperReadOnly == true
+        // A claim does not continue the old cluster's switchover, so it must not revert to the former primary.
+        wasLeaving = step.step == .leaving && view[step.server].facts?.isSuperReadOnly == true && !view.settings.awaitsClaim
+        let isWatching = view.settings.awaitsClaim && view.signsOfLife.isEmpty && FailoverDecision(view).silentServers.isEmpty
+        watchedSince = isWatching ? watchedSince ?? now : nil
+        view.watchSeconds = (now - (watchedSince ?? now)).inSeconds
         view.switchoverAge = switchoverAt.map { (now - $0).inSeconds }
         view.stepAge = (now - stepSeenAt).inSeconds
         view.areEventsBackingOff = eventsRetryTime > now

@@ -15,6 +15,13 @@ struct FailoverObservation {
         var quietSeconds: Double
     }
 
+    /// What this node knows about other generations of its cluster; the names are those of the ``FailoverDecision/View``.
+    struct Generations {
+        var isReplaced: Bool = false
+        var signsOfLife: [String] = []
+        var reports: [AbandonedTransactions] = []
+    }
+
     var settings: ClusterSettings
     /// See ``FailoverDecision/View/log``, ``FailoverDecision/View/required`` and ``FailoverDecision/View/purged``.
     var log: GTIDSet
@@ -37,6 +44,7 @@ struct FailoverObservation {
     var address: HostPort?
     /// Seconds since 1970.
     var now: UInt64
+    var generations: Generations
 }
 
 extension FailoverDecision.View {
@@ -57,9 +65,21 @@ extension FailoverDecision.View {
         for name in seen.requested { self[name].isRequested = true }
         guard let step = settings.primary else { return }
         if let primary = settings[step.server] { setPrimaryHealth(of: primary, from: seen) }
+        setGenerations(from: seen)
         // A bypass marker counts only if it comes from the registered server, and not from another server at its address.
         let marks = seen.lastResponses.compactMap { settings[$0]?.serverUUID == $1.facts.serverUUID ? $1.facts.bypass : nil }
         setBypasses(marks: marks)
+    }
+
+    private mutating func setGenerations(from seen: FailoverObservation) {
+        let own = settings.recovery?.generation ?? .first
+        isReplaced = seen.generations.isReplaced || seen.responses.values.contains { $0.facts.generation ?? .first > own }
+        guard let recovery = settings.recovery else { return }
+        (signsOfLife, reports) = (seen.generations.signsOfLife, seen.generations.reports)
+        if settings.isInheriting { lossRisk = "the recovered cluster has not read all its transactions yet" }
+        // A replica may still be connected to a node of the old cluster, or wait for one.
+        let former = recovery.formerMembers.members.compactMap { HostPort(parsing: $0.mysqlAddress) }
+        sources.lost.formUnion(Set(former).subtracting(sources.serving + sources.all))
     }
 
     private mutating func setPrimaryHealth(of primary: RegisteredServer, from seen: FailoverObservation) {

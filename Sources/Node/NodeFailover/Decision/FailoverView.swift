@@ -49,6 +49,15 @@ extension FailoverDecision {
         /// Whether Kingbus has tried to enable scheduled events just now.
         var areEventsBackingOff = false
 
+        /// Whether this node has met a higher generation than that of its log.
+        package var isReplaced: Bool = false
+        /// What has shown in the last seconds that the cluster from before a recovery still runs, as clauses.
+        package var signsOfLife: [String] = []
+        /// For how long all servers have responded without one of the ``signsOfLife``, in seconds.
+        var watchSeconds: Double = 0
+        /// What replaced nodes and archive timelines have, and the log lacked when they were asked.
+        package var reports: [AbandonedTransactions] = []
+
         /// Whether this leader has written the current step itself.
         var isOwnStep = false
         /// For how long this node has known the current step, in seconds.

@@ -36,7 +36,7 @@ package struct HealthCheck: Sendable {
         guard let server = settings[name] else { return "it is not registered" }
         guard settings.openPrimary?.name != name else { return "it is the primary" }
         guard settings.maintenance(of: name, at: now) == nil else { return "it is in maintenance" }
-        if let reason = server.reasonToSuspect(response?.facts) { return reason }
+        if let reason = server.reasonToSuspect(response?.facts) ?? settings.reasonToCompare(server) { return reason }
         // A former primary or a held server may have rows that no other server has. The exception is a held replica with a replication
         // filter, because its clients may rely on that filter.
         guard server.standing == .member || server.standing == .held && response?.facts.filters.isEmpty == false else {

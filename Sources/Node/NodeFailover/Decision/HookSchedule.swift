@@ -50,6 +50,8 @@ struct HookSchedule: Sendable {
     /// Queues the calls for new events, and sets in the view whether the decision must wait. `settings` must not be older than the view.
     mutating func update(_ view: inout FailoverDecision.View, _ settings: ClusterSettings, at now: NIODeadline) {
         guard hasHook else { return }
+        // The hook may move addresses or power off servers of the cluster that has authority.
+        guard view.hasAuthority else { return (gate, queue) = (nil, []) }
         queueNewEvents(settings)
         updateGate(view, settings, at: now)
         if let step = view.settings.primary { updateRequirement(step, at: now) }

@@ -79,7 +79,7 @@ struct PrimaryRules: ServerRuleList {
     /// The server has just been promoted, or has restarted. The log must have all its earlier transactions before clients read them.
     private var makeWritable: Action? {
         guard facts.isYetToBeMadeWritable else { return nil }
-        guard isStored else { return .wait(for: "the last transactions of \(name)") }
+        guard isStored, !view.settings.isInheriting else { return .wait(for: "the last transactions of \(name)") }
         return decision.makeOthersReadOnly(besides: name) ?? perform(.makeWritable)
     }
 

@@ -63,7 +63,11 @@ struct PromotionRules: ServerRuleList {
     }
 
     private var catchUp: Action? {
-        guard !view.required.isSubset(of: facts.executed) else { return nil }
+        guard !view.required.isSubset(of: facts.executed) else {
+            // After a recovery, its relay log may be the only copy of confirmed commits.
+            let isApplying = view.settings.isInheriting && !facts.unapplied.isSubset(of: view.log)
+            return isApplying ? .wait(for: "\(name) to apply its relay log") : nil
+        }
         return CatchUpRules(decision: decision, server: server, facts: facts, others: others, alternatives: alternatives).action
     }
 

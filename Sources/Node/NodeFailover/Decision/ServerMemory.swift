@@ -112,12 +112,14 @@ struct ServerMemory: Sendable {
         } else if isFailure || task != .killEarlierTask {
             retryTime = isFailure ? now + Self.backoff : nil
         }
-        if isFailure, isChosen, task != .killLockHolders, task != .goOffline { hasFailed = true }
+        if isFailure, isChosen, ![.killLockHolders, .goOffline, .markGeneration].contains(task) { hasFailed = true }
         // The result no longer applies if an operator has removed the server or let it rejoin while the task ran.
         if standingAtTask == standing { recordEvidence(from: outcome, of: task) }
     }
 
     private mutating func recordEvidence(from outcome: ServerTask.Outcome, of task: ServerTask) {
+        // The server must be held even if no copy can be made. Its own binlog then remains, and a rollback saves the transactions again.
+        if case .saveAbandoned(let gtids) = task { return (evidence.savedGTIDs, evidence.saved) = (gtids, outcome.saved) }
         evidence.expendable.formUnion(outcome.expendable)
         if let failure = outcome.failure {
             guard failure.needsOperator else { return }

@@ -45,6 +45,9 @@ package struct ServerRecord: Sendable {
         /// The transactions that ``ServerTask/findHarmless(_:)`` has searched for, and the subset that changes no data.
         var inspected: GTIDSet = GTIDSet()
         var harmless: GTIDSet = GTIDSet()
+        /// What the last ``ServerTask/saveAbandoned(_:)`` was to save, and its result, which is empty after a failure.
+        var savedGTIDs: GTIDSet = GTIDSet()
+        var saved: ServerTask.Saved = ServerTask.Saved()
         /// Why the last task cannot succeed until an operator acts.
         var reasonToHold: String?
         var holdCause = RegisteredServer.HoldCause.other

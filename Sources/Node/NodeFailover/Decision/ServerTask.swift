@@ -59,6 +59,18 @@ enum ServerTask: Hashable, Sendable {
     case resetBinlog(from: GTIDSet, keeping: GTIDSet, emptying: GTIDSet)
     /// Enable these scheduled events at the primary, with their definers. If there are many, it enables some of them.
     case enableEvents([ScheduledEvents.Name])
+    /// Give the server the ``GenerationMark`` of this cluster, which stops the old cluster.
+    case markGeneration
+    /// Commit the ``Generation/firstTransaction`` at the primary, even if it is read-only.
+    case commitFirstTransaction
+    /// Save these transactions, which only the old cluster had, in a file.
+    case saveAbandoned(GTIDSet)
+
+    /// The result of ``saveAbandoned(_:)``; the names are those of ``AbandonedTransactions``.
+    struct Saved: Hashable, Sendable {
+        var times: ClosedRange<UInt64>?
+        var place = ""
+    }
 
     struct Outcome: Hashable, Sendable {
         /// Nil if it was carried out.
@@ -69,6 +81,7 @@ enum ServerTask: Hashable, Sendable {
         var hasCrashed = false
         /// What ``findHarmless(_:)`` has found.
         var harmless: GTIDSet = GTIDSet()
+        var saved: Saved = Saved()
     }
 }
 
@@ -83,7 +96,7 @@ extension ServerTask {
     /// Whether the task may have no effect, so that other tasks must get their turn before it is repeated.
     var isOptional: Bool {
         if case .refetchRelayLog = self { return true }
-        return isRestoring || [.killLockHolders, .goOffline, .resetChannel, .removeMark, .renewLogin].contains(self)
+        return isRestoring || [.killLockHolders, .goOffline, .resetChannel, .removeMark, .renewLogin, .markGeneration].contains(self)
     }
 
     /// The task's name in the node's log messages.
@@ -112,6 +125,9 @@ extension ServerTask {
         case .resetBinlog: "reset binlog"
         case .replicate: "replicate"
         case .enableEvents: "enable events"
+        case .markGeneration: "mark generation"
+        case .commitFirstTransaction: "commit first transaction"
+        case .saveAbandoned: "save abandoned"
         }
     }
 
@@ -141,6 +157,9 @@ extension ServerTask {
         case .resetBinlog: "reset its binlog"
         case .replicate: "start replicating"
         case .enableEvents: "enable scheduled events"
+        case .markGeneration: "store the cluster's generation"
+        case .commitFirstTransaction: "commit the generation's first transaction"
+        case .saveAbandoned: "send its abandoned transactions"
         }
     }
 
@@ -158,6 +177,7 @@ extension ServerTask {
             outcome.expendable = errant
         case .findCrash(let last, _): outcome.hasCrashed = try ServerSession(at: target).hasCrashed(since: last)
         case .findHarmless(let gtids): outcome.harmless = try ErrantTransactions.harmless(among: gtids, at: target)
+        case .saveAbandoned(let gtids): outcome.saved = try Saved(gtids, at: target)
         case .rollBack(let errant): try ErrantRollback(wanted: errant, target: target).run()
         case .fence: try Fence.run(at: target, unconfirmed: &outcome.expendable)
         case .resetBinlog(let seen, let kept, let rolledBack):
@@ -174,7 +194,9 @@ extension ServerTask {
         let target = session.target
         switch self {
         // Acquiring the task lock for this session has killed the earlier task already. The other tasks open their own sessions.
-        case .killEarlierTask, .examine, .findCrash, .findHarmless, .rollBack, .fence, .cover, .resetBinlog: break
+        case .killEarlierTask, .examine, .findCrash, .findHarmless, .saveAbandoned, .rollBack, .fence, .cover, .resetBinlog: break
+        case .markGeneration: try session.markGeneration()
+        case .commitFirstTransaction: try session.commitFirstTransaction()
         case .makeWritable: try session.makeWritable()
         case .makeWritableWithoutSemiSync: try session.makeWritableWithoutWaiting()
         case .removeMark: for statement in try session.statements(changingMarks: { $0.bypass = nil }) { try session.run(statement) }

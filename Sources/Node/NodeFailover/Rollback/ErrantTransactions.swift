@@ -22,6 +22,8 @@ package struct ErrantTransactions: Sendable {
     /// The transactions that change rows or definitions.
     package private(set) var changing = GTIDSet()
     package private(set) var listed: [Transaction] = []
+    /// When the first and the last of those that were read began.
+    private(set) var times: ClosedRange<UInt64>?
     /// The transactions that were read completely.
     private var read = GTIDSet()
     private var current: Transaction?
@@ -57,6 +59,7 @@ package struct ErrantTransactions: Sendable {
     mutating func endTransaction() {
         guard let transaction = current.take() else { return }
         read.insert(transaction.gtid)
+        times = min(times?.lowerBound ?? .max, transaction.time)...max(times?.upperBound ?? 0, transaction.time)
         if transaction.changesData { changing.insert(transaction.gtid) }
         if listed.count < Self.maxListed { listed.append(transaction) }
     }

@@ -30,11 +30,13 @@ struct FailoverAPI: FailoverBackend {
 
     func changePrimary(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer {
         if request.dryRun == true { return try await planFailover(request) }
+        if committed.snapshot.state.settings.failover.awaitsClaim, let answer = try await claim(request) { return answer }
         if request.force != true { try await catchUp(for: request) }
         guard let primary = committed.snapshot.state.settings.failover.primary else { throw .noServers }
         // If the leader dies before it answers, the client sends the same request again.
         if let epoch = request.epoch?.value, epoch != primary.epoch {
-            guard epoch &+ 1 == primary.epoch else {
+            let recovery = committed.snapshot.state.settings.failover.recovery
+            guard epoch &+ 1 == primary.epoch || epoch == recovery?.formerEpoch && primary.epoch == recovery?.claimedEpoch else {
                 throw AdminError(
                     .conflict, code: .versionMismatch,
                     message: "the request was refused: it expects primary epoch \(epoch), but the current epoch is \(primary.epoch)",
@@ -81,6 +83,20 @@ struct FailoverAPI: FailoverBackend {
             return isForced ? closing.apply(to: &settings, epoch: primary.epoch, at: now) : settings.leavePrimary(to: target, at: now)
         }
         return FailoverAnswer(epoch: primary.epoch)
+    }
+
+    /// Claims the generation of a recovery; nil if the leader has just done that by itself.
+    private func claim(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer? {
+        if let name = request.to { await failover.awaitNewResponse(of: name) }
+        let overview = observer.serverOverview()
+        guard overview.settings.awaitsClaim else { return nil }
+        let (server, epoch) = (try overview.heir(for: request), overview.settings.epoch)
+        let (claim, isReset) = (overview.decision.claim(for: server.name), overview.decision.needsReset(server))
+        try await proposer.commitStep(of: failover) { settings in
+            if isReset { settings.allowReset(of: server) }
+            return claim.apply(to: &settings, epoch: epoch, at: UnixTime.now.seconds)
+        }
+        return FailoverAnswer(epoch: epoch)
     }
 
     /// With flow control, slows the writers until the target of a switchover has caught up.

@@ -222,6 +222,9 @@ extension ClusterSettings {
         case .held: throw refuse("it is held until an operator acts: \(server.reason)")
         }
         guard failover.openPrimary != nil else { throw refuse("there is no primary, so this server may have to be promoted again") }
+        guard !failover.awaitsClaim, !failover.isUncompared(server.serverUUID) else {
+            throw refuse("the cluster from before the recovery may have confirmed its commits to clients")
+        }
         guard earlier.isEmpty else {
             throw refuse("an earlier binlog file also contains errant transactions: \(earlier.brief)")
         }

@@ -14,7 +14,9 @@ extension ServerOverview {
         guard let primary = settings.primary else { return replicaServerIDAlerts }
         let servers = settings.servers.filter(isPrimary) + settings.servers.filter { !isPrimary($0) }
         let ofServers: [AlertAnswer] = servers.flatMap { server in alerts(about: server).map { $0.answer(about: server.name) } }
-        let ofPrimary = [noPrimaryAlert(primary), bypassAlert].compactMap(\.self)
+        // The log's primary and its view of the servers may be outdated, and so would be all other hints.
+        guard !settings.awaitsClaim else { return [recoveryAlert] + [bypassAlert].compactMap(\.self) + ofServers }
+        let ofPrimary = [noPrimaryAlert(primary), bypassAlert].compactMap(\.self) + abandonedAlerts
         let ofFailover = [flowControlAlert, pausedFailoverAlert ?? noSuccessorAlert].compactMap(\.self)
         return ofPrimary + ofServers + ofFailover + replicaServerIDAlerts + directReplicaAlerts + hookAlerts
     }
@@ -81,6 +83,7 @@ extension ServerOverview {
     /// Runs the checks that apply to the server's role and state. A check that finds nothing yields nil.
     private func detectAlerts(at server: RegisteredServer) -> [ServerAlert?] {
         let suspect = suspectAlert(server)
+        guard !settings.awaitsClaim else { return [loginAlert(server), view[server.name].facts.flatMap { unmanagedAlert(server, $0) }] }
         guard view.maintenance(of: server.name) == nil else {
             return alertsInMaintenance(about: server) + [isolationAlert(server), suspect]
         }
@@ -88,6 +91,12 @@ extension ServerOverview {
         guard let facts = view[server.name].facts else { return alerts + [noResponseAlert(server), suspect] }
         if let alert = unmanagedAlert(server, facts) { return [alert] }
         alerts.append(certificateAlert(server, facts))
+        // Its transactions may be the primary's, which the log has yet to read, so nothing shows yet whether they are errant.
+        if !isPrimary(server), !isChosen(server), let reason = settings.reasonToCompare(server) {
+            let predicate = "gets no transactions, because \(reason)\(failureSuffix(at: server))"
+            let hint = "This ends by itself once the cluster has read the primary's transactions."
+            return alerts + [ServerAlert(code: .serverReplication, predicate: predicate, hint: hint), suspect]
+        }
         // A suspect server must be re-cloned or accepted first. Hints about its transactions and its replication would not help.
         if let suspect {
             guard isPrimary(server) else { return alerts + [suspect, writableAlert(server, facts), settingsAlert(server, facts)] }

@@ -17,7 +17,7 @@ extension ServerOverview {
     }
 
     /// The server that would become the primary if no operator names one: ``firstChoice``, or a faster server that would replace it.
-    var nextPrimary: String? { expectedFailover?.server ?? firstChoice }
+    var nextPrimary: String? { settings.awaitsClaim ? decision.bestHeir : expectedFailover?.server ?? firstChoice }
 
     /// The best of the ``successors`` that an automatic failover may choose; nil if that is a former primary that has not rejoined.
     var firstChoice: String? {
@@ -27,6 +27,10 @@ extension ServerOverview {
 
     /// Why `servers list` shows a server as the next primary, or why not, as a clause.
     func listedReason(for server: RegisteredServer) -> String {
+        guard !settings.awaitsClaim else {
+            return decision.reasonNotToClaim(for: server) ?? decision.bestHeir.map { "the recovered cluster would continue with \($0)" }
+                ?? ""
+        }
         let first = firstChoice
         let successors = successors
         // The first choice lags so much that a faster server would replace it.
@@ -57,6 +61,7 @@ extension ServerOverview {
     package func plan(for request: FailoverRequest) throws(AdminError) -> FailoverPlan {
         guard settings.primary != nil else { throw .noServers }
         if let name = request.to, settings[name] == nil { throw .unknownServer(name) }
+        guard !settings.awaitsClaim else { return planOfClaim(for: request) }
         var refusal: String?
         if let name = request.to, name == settings.openPrimary?.name {
             refusal = "\(name) is already the primary"

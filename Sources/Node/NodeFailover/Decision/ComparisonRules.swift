@@ -1,0 +1,162 @@
+import Common
+import LogFormat
+import MySQLClient
+import NodeBase
+
+/// The rules that find out whether a server has transactions that only the cluster from before a recovery had. ``RecoveryRules`` call them.
+/// No other rules change the server before that, and the nodes send it no events.
+///
+/// The old cluster may have confirmed any of these transactions. So neither a fence nor the binlog can prove that they are expendable, as
+/// they do for a former primary of this cluster: the server is held, and only `servers rejoin` rolls them back.
+struct ComparisonRules: ServerRuleList {
+    static let rules: [Rule<Self>] = [
+        Rule("fence a primary of the old cluster", \.fence),
+        Rule("record that a server has nothing abandoned", \.recordClean),
+        Rule("wait until the log has the primary's transactions", \.waitForInheritance),
+        Rule("disconnect a replica from the old cluster", \.disconnect),
+        Rule("let a replica apply its relay log") { $0.facts.unapplied.intersection($0.extra).isEmpty ? nil : .idle },
+        Rule("search a binlog for abandoned transactions", \.inspect),
+        Rule("save abandoned transactions") { $0.extra == $0.record.evidence.savedGTIDs ? nil : $0.perform(.saveAbandoned($0.extra)) },
+        Rule("hold a server with abandoned transactions", \.hold),
+    ]
+
+    let decision: FailoverDecision
+    let server: RegisteredServer
+    let facts: ObservedServer
+    /// See ``FailoverDecision/extraTransactions(of:_:)``.
+    private let extra: GTIDSet
+
+    init(_ decision: FailoverDecision, _ server: RegisteredServer, _ facts: ObservedServer) {
+        self.decision = decision
+        self.server = server
+        self.facts = facts
+        extra = decision.extraTransactions(of: server, facts)
+    }
+
+    /// The old cluster, or nobody, acknowledges its commits. A writable replica with priority 0, such as a reporting server, is no primary.
+    private var fence: Action? {
+        guard facts.actsAsPrimary, !decision.isFirstPrimary(server), server.priority > 0 || !facts.isReplicating else { return nil }
+        return perform(.fence)
+    }
+
+    /// The usual case. Transactions that change no data, such as a FLUSH, are left to the rules for replicas and former primaries.
+    private var recordClean: Action? {
+        guard extra.isSubset(of: record.evidence.harmless), decision.reused(among: extra).isEmpty else { return nil }
+        // A writable first primary may still commit in a bypass, so it counts as compared only when the log inherits from it.
+        guard !decision.isFirstPrimary(server) || !facts.actsAsPrimary else { return .idle }
+        let rejoins = server.standing == .member && !decision.isFirstPrimary(server) && facts.wasPrimary
+        return .change(.compared(name, rejoins: rejoins && (facts.persisted != nil || facts.isOffline)))
+    }
+
+    /// The first primary may have the same transactions. The exception is a named server that also lacks transactions of the log: it has
+    /// another history, which the log cannot inherit, and it cannot be promoted before its rollback.
+    private var waitForInheritance: Action? {
+        guard view.settings.isInheriting else { return record.state == .primary ? .idle : nil }
+        return name == decision.adopted && !view.required.isSubset(of: facts.expected) ? nil : .idle
+    }
+
+    /// A node of the old cluster may go on sending transactions.
+    private var disconnect: Action? {
+        guard let source = facts.channel?.source, view.sources.lost.contains(source), decision.changeable(name) != nil else { return nil }
+        return decision.moveToAnotherNode(server, facts)
+    }
+
+    private var inspect: Action? {
+        let unknown = extra.subtracting(record.evidence.inspected)
+        return unknown.isEmpty ? nil : perform(.findHarmless(unknown))
+    }
+
+    private var hold: Action? {
+        let saved = record.evidence.saved
+        let transactions = AbandonedTransactions(
+            generation: view.settings.generation, holder: server.holderName, gtids: extra, times: saved.times, place: saved.place)
+        var hold = FailoverDecision.Hold(
+            name: name, surplus: decision.rolledBackGTIDs(at: server, facts),
+            reason: "it has transactions that only the cluster from before the recovery had: \(extra.brief)", cause: .ownTransactions)
+        if case let reused = decision.reused(among: extra), !reused.isEmpty {
+            // A rollback would leave it with the GTIDs, so it would never get the transactions that the log has under them.
+            hold.reason =
+                "it has transactions from before the recovery, and the cluster may have others with the same GTIDs: \(reused.brief). "
+                + Remedy(needsCopy: true).hint(at: name)
+            hold.cause = .other
+        } else if server.standing == .held, !server.isHeldForOwnTransactions {
+            (hold.reason, hold.cause) = (server.reason, .other)
+        }
+        return .change(.abandon(transactions, emptied: decision.emptied(among: extra), hold: hold))
+    }
+}
+
+extension FailoverDecision {
+    /// Whether the ``ComparisonRules`` apply to a server instead of all others. They apply again to a replica that has received more from
+    /// a node of the old cluster, which MySQL does by itself if it loses its source.
+    func awaitsComparison(_ server: RegisteredServer, _ facts: ObservedServer) -> Bool {
+        guard let recovery = view.settings.recovery else { return false }
+        guard !view.settings.isUncompared(server.serverUUID) else { return true }
+        guard [.replica, .held].contains(view[server.name].state) else { return false }
+        let unlisted = extraTransactions(of: server, facts).subtracting(recovery.abandonedGTIDs)
+        return !unlisted.isSubset(of: view[server.name].evidence.harmless)
+    }
+
+    /// The transactions of a server that this generation has not inherited, apart from those that Kingbus has rolled back there.
+    fileprivate func extraTransactions(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
+        guard let recovery = view.settings.recovery else { return GTIDSet() }
+        let all = facts.received.subtracting(rolledBackGTIDs(at: server, facts)).subtracting(server.undoing ?? GTIDSet())
+        guard view.settings.isUncompared(server.serverUUID) else { return lateTransactions(among: all, of: server, recovery) }
+        // An earlier recovery that this log does not know may have given empty transactions to GTIDs that this server has.
+        let unknown = Generation.firstTransactions(in: recovery.inherited ?? view.log).subtracting(recovery.recovered)
+        guard unknown.subtracting(view.settings.generation.firstTransaction).isSubset(of: facts.received) else {
+            return all.subtracting(recovery.recovered)
+        }
+        guard let inherited = recovery.inherited else { return all.subtracting(view.log) }
+        let primary = view.settings.openPrimary
+        // The server has followed this generation, for example as a clone, or as a direct replica of the primary.
+        let hasFollowed = view.settings.generation.firstTransaction.isSubset(of: facts.received) && !facts.wasPrimary
+        var extra = all.subtracting(hasFollowed ? view.log : inherited.union(view.log.committed(at: recovery.continuingUUID)))
+        if hasFollowed || primary?.serverUUID == recovery.continuingUUID, let primary {
+            extra.subtract(extra.committed(at: primary.serverUUID))
+        }
+        return extra
+    }
+
+    /// The transactions that a compared server can only have got from the old cluster: those of a server that has not been a primary since.
+    private func lateTransactions(among all: GTIDSet, of server: RegisteredServer, _ recovery: Recovery) -> GTIDSet {
+        guard let inherited = recovery.inherited, case let errant = server.errant(in: all, log: view.log), !errant.isEmpty else {
+            return GTIDSet()
+        }
+        let later = view.log.subtracting(inherited).subtracting(recovery.abandonedGTIDs)
+        let current = [server.serverUUID, view.settings.primary.flatMap { view.settings[$0.server] }?.serverUUID]
+        return recovery.sources.filter { !current.contains($0) && later.committed(at: $0).isEmpty }
+            .reduce(GTIDSet()) { $0.union(errant.committed(at: $1)) }
+    }
+
+    /// The abandoned GTIDs that this generation has given to other transactions, or may do so: the primary had lost them.
+    fileprivate func reused(among abandoned: GTIDSet) -> GTIDSet {
+        let own = abandoned.committed(at: view.settings.openPrimary?.serverUUID ?? "")
+        return abandoned.intersection(view.log).union(own).subtracting(view.settings.covered)
+    }
+
+    /// The abandoned GTIDs that the log has as empty transactions, or will get as such.
+    func emptied(among abandoned: GTIDSet) -> GTIDSet { abandoned.subtracting(reused(among: abandoned)) }
+}
+
+extension FailoverSettings {
+    /// Why a server must neither serve clients nor be promoted after a recovery, as a clause; nil if it was compared.
+    package func reasonToCompare(_ server: RegisteredServer) -> String? {
+        isUncompared(server.serverUUID) ? "it has not been compared with the recovered cluster yet" : nil
+    }
+}
+
+extension AbandonedTransactions {
+    /// Such as "server db1 had 2 transactions that the recovered cluster lacks: …; saved in …".
+    package var summary: String {
+        let count = gtids.count == 1 ? "1 transaction" : "\(gtids.count) transactions"
+        let period = times.map { ", committed from \(UnixTime.text($0.lowerBound)) to \(UnixTime.text($0.upperBound))" } ?? ""
+        return "\(holder) had \(count) that the recovered cluster lacks: \(gtids.brief)\(period)"
+            + (place.isEmpty ? "" : "; saved \(place)")
+    }
+}
+
+extension RegisteredServer {
+    /// Its name as ``AbandonedTransactions/holder``.
+    package var holderName: String { "server \(name)" }
+}

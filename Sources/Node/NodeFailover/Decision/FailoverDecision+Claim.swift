@@ -1,0 +1,143 @@
+import Common
+import LogFormat
+import MySQLClient
+import NodeBase
+
+/// Chooses the *heir* of a recovery: the server that becomes the first primary, and whose later transactions the log inherits.
+///
+/// The leader claims the generation by itself only if nothing can be lost, and nothing shows that the old cluster runs. Otherwise the status
+/// shows the ``obstaclesToClaim(for:)``, and an operator claims it with `failover --force`.
+extension FailoverDecision {
+    /// For how long the leader watches for the old cluster before it claims the generation by itself, in seconds.
+    package static let watchSeconds: Double = 10
+
+    /// The servers whose transactions are not known.
+    package var silentServers: [String] { view.settings.servers.filter { !$0.isLeaving && observed($0.name) == nil }.map(\.name) }
+
+    /// The server for which the generation should be claimed; nil if none that responds can be a primary.
+    package var bestHeir: String? {
+        let possible = view.settings.servers.filter { reasonNeverToInherit(from: $0) == nil }
+        let order = ordered(possible)
+        func rank(_ server: RegisteredServer) -> [UInt64] {
+            let facts = observed(server.name) ?? ObservedServer()
+            let lost = view.settings.servers.reduce(GTIDSet()) {
+                $0.union(transactions(of: $1, lackedBy: server).subtracting(local(to: $1)))
+            }
+            let worse = [
+                !facts.purged.isSubset(of: view.log), pendingCheck(of: server, facts) != nil, facts.isReadOnly,
+                // A primary that was promoted later has empty transactions for those that were rolled back at the log's primary. The
+                // binlog of the log's primary still has their rows, so the log should not read that one.
+                !(facts.wasPrimary && facts.persisted != nil && server.standing == .member && !isPrimaryOfLog(server)),
+                !keepsPrimary(server), !facts.wasPrimary,
+            ]
+            let place = UInt64(order.firstIndex(of: server.name) ?? 0)
+            return [reasonNotToPromoteHeir(server) == nil ? 0 : 1, lost.count] + worse.map { $0 ? 1 : 0 } + [place]
+        }
+        return possible.map { (rank: rank($0), name: $0.name) }.min { $0.rank.lexicographicallyPrecedes($1.rank) }?.name
+    }
+
+    /// The entry that claims the generation for a server.
+    package func claim(for name: String) -> Change {
+        .claim(name, keepsPrimary: view.settings[name].map(keepsPrimary) == true, log: view.log)
+    }
+
+    /// Why even `failover --force` does not claim the generation for a server, as a clause; nil if it does. If no server can be promoted at
+    /// once, any will do: the repairs, such as a rollback, need the claim.
+    package func reasonNotToClaim(for server: RegisteredServer) -> String? {
+        if let reason = reasonNeverToInherit(from: server) { return reason }
+        guard let best = bestHeir.flatMap({ view.settings[$0] }), reasonNotToPromoteHeir(best) == nil else { return nil }
+        return reasonNotToPromoteHeir(server)
+    }
+
+    /// Why only an operator may claim the generation for a server, as clauses; empty if the leader may.
+    package func obstaclesToClaim(for name: String) -> [String] {
+        guard let server = view.settings[name], let facts = observed(name) else { return ["\(name) does not respond"] }
+        var obstacles = view.signsOfLife + silentServers.map { "\($0) does not respond" }
+        for other in view.settings.servers where other.name != name && !other.isLeaving {
+            if case let lacked = transactions(of: other, lackedBy: server), !lacked.isEmpty {
+                obstacles.append("\(other.name) has transactions that \(name) lacks")
+            } else if let seen = observed(other.name), !seen.isReadOnly && (other.priority > 0 || !seen.isReplicating) || isBypassed(seen) {
+                obstacles.append("\(other.name) may have clients")
+            }
+        }
+        if server.standing == .held || !local(to: server).isEmpty { obstacles.append("\(name) may have errant transactions") }
+        // A primary that has restarted is checked by the usual rules before it becomes writable.
+        let isKept = keepsPrimary(server)
+        if let reason = delayAfterClaim(for: server, ignoringChecks: isKept) { obstacles.append("\(name) is not ready: \(reason)") }
+        if !isKept || facts.isReadOnly, let maintenance = view.clusterMaintenance ?? view.maintenance(of: name) {
+            obstacles.append("\(maintenance.subject) is in maintenance")
+        }
+        return obstacles
+    }
+
+    /// What a claim for a server gives up or leaves to the operator, as clauses.
+    package func consequencesOfClaim(for name: String) -> [String] {
+        guard let server = view.settings[name] else { return [] }
+        var clauses = view.signsOfLife.isEmpty ? [] : ["it stops the cluster from before the recovery, which seems to be running"]
+        for other in view.settings.servers where other.name != name {
+            let lacked = transactions(of: other, lackedBy: server)
+            if !lacked.isEmpty { clauses.append("it abandons these transactions of \(other.name): \(lacked.brief)") }
+        }
+        if case let silent = silentServers, !silent.isEmpty {
+            clauses.append("it abandons all transactions that only \(silent.joined(separator: " or ")) has")
+        }
+        if case let own = local(to: server), !own.isEmpty { clauses.append("it accepts what was written to \(name) alone: \(own.brief)") }
+        if let reason = delayAfterClaim(for: server, ignoringChecks: false) { clauses.append("\(name) is not ready: \(reason)") }
+        return clauses
+    }
+
+    /// Why a server would not accept writes soon after the claim, as a clause; nil if it would.
+    private func delayAfterClaim(for server: RegisteredServer, ignoringChecks: Bool) -> String? {
+        guard let facts = observed(server.name) else { return nil }
+        if case let purged = facts.purged.subtracting(view.log), !purged.isEmpty {
+            return "it has purged binlogs with transactions that the cluster needs: \(purged.brief)"
+        }
+        return reasonNotToPromoteHeir(server) ?? (ignoringChecks ? nil : pendingCheck(of: server, facts))
+    }
+
+    private func reasonNeverToInherit(from server: RegisteredServer) -> String? {
+        guard !server.isLeaving else { return "it is being detached from Kingbus" }
+        guard let facts = observed(server.name) else {
+            return view[server.name].facts.flatMap(server.reasonToLeaveAlone) ?? "it does not respond"
+        }
+        guard !keepsPrimary(server) else { return nil }
+        return server.priority == 0 ? "its priority is 0" : facts.obstacles.first?.problem
+    }
+
+    /// Why the usual rules would not promote a server after the claim, which ends its maintenance.
+    private func reasonNotToPromoteHeir(_ server: RegisteredServer) -> String? {
+        if keepsPrimary(server), observed(server.name).map({ view.required.isSubset(of: $0.expected) }) == true { return nil }
+        var after = view
+        after.settings.endMaintenance { $0.server == server.name }
+        // They are examined after the claim, and are usually a FLUSH.
+        after[server.name].evidence.harmless.formUnion(local(to: server))
+        return FailoverDecision(after).reasonNotToChoose(server, isNamed: true)
+    }
+
+    private func isPrimaryOfLog(_ server: RegisteredServer) -> Bool { view.settings.openPrimary?.name == server.name }
+
+    /// Whether a server is the log's primary, and still is one. A switchover of the old cluster may have made it read-only or a replica.
+    private func keepsPrimary(_ server: RegisteredServer) -> Bool {
+        guard isPrimaryOfLog(server), let facts = observed(server.name), !facts.isReplicating,
+            !facts.isReadOnly || facts.isYetToBeMadeWritable
+        else { return false }
+        // ``PrimaryRules`` let it recover transactions that it has lost.
+        return view.required.isSubset(of: facts.expected) || facts.isReadOnly && facts.executed.isSubset(of: view.log)
+    }
+
+    /// The transactions of a server that neither the log nor the heir has, apart from those that were to be rolled back.
+    private func transactions(of other: RegisteredServer, lackedBy heir: RegisteredServer) -> GTIDSet {
+        guard other.name != heir.name, let facts = observed(other.name), let own = observed(heir.name) else { return GTIDSet() }
+        let lacked = facts.received.subtracting(view.log).subtracting(own.expected).subtracting(other.surplus)
+            .subtracting(other.undoing ?? GTIDSet())
+        // A replica can be ahead of a writable server's last response.
+        return own.isReadOnly ? lacked : lacked.subtracting(lacked.committed(at: heir.serverUUID))
+    }
+
+    /// The transactions that a replica has committed itself, and that no other responding server has.
+    private func local(to server: RegisteredServer) -> GTIDSet {
+        guard let facts = observed(server.name), facts.isReplicating else { return GTIDSet() }
+        let others = view.settings.servers.filter { $0.name != server.name }.compactMap { observed($0.name)?.received }
+        return others.reduce(facts.executed.committed(at: server.serverUUID).subtracting(view.log)) { $0.subtracting($1) }
+    }
+}
