@@ -90,6 +90,13 @@ import Testing
         #expect((user.output + user.error).contains("; binlog files would be deleted"))
     }
 
+    @Test func `the question after a recovery names the server, and what is given up`() throws {
+        let user = ScriptedUser(answers: ["n"])
+        let plan = FailoverPlan(next: "db2", refusal: nil, servers: [], warning: "it abandons all transactions that only db1 has")
+        #expect(throws: ToolError.self) { try FailoverCommand.Now.parse(["--force"]).confirmRecovery(plan, in: user.dialogue()) }
+        #expect((user.output + user.error).contains("with db2 as the primary; it abandons all transactions that only db1 has"))
+    }
+
     @Test("a change ends when another server is the primary")
     func done() {
         let begin = ContinuousClock.now

@@ -238,7 +238,9 @@ package struct UpstreamPreparation {
 
     private func isUnneeded(_ step: Step) -> Bool {
         if step == .rowLimit { return !hasRowLimit }
-        if step == .marks { return facts.serverUUID != ours.primaryUUID || !ServerMarks.arePossible(in: ServerVersion(parsing: facts.version)) }
+        if step == .marks {
+            return facts.serverUUID != ours.primaryUUID || !ServerMarks.arePossible(in: ServerVersion(parsing: facts.version))
+        }
         // Only the registered primary is checked for a free connection, because the next step changes max_connections, and Kingbus changes
         // only registered servers. A former standby connection was checked at its login.
         if step == .connections { return facts.serverUUID != ours.primaryUUID || wasStandby || ![.dump, .standby].contains(purpose) }

@@ -39,6 +39,9 @@ struct FailoverCommand: AsyncParsableCommand {
             work, for example because its disk hangs. Transactions that Kingbus has not received yet are later rolled back on the \
             former primary, unless they were confirmed to clients.
 
+            After kingbus-ctl recover, --force lets a cluster continue that waits for lost servers or for the old cluster. The command \
+            shows what that gives up.
+
             The command waits until the new primary accepts writes. Ctrl-C ends only the wait: a change that has started continues. \
             If the specified server is already the primary, nothing changes.
             """

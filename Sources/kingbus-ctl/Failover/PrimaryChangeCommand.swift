@@ -62,8 +62,12 @@ extension PrimaryChangeCommand {
         }
         try await checkPrimary(client)
         // The request names the epoch from before the question, so it cannot replace a primary that came in the meantime.
-        let wasAsked = try await confirm(leaving: known.server, in: connection.dialogue) { try? await plan(client).warning }
-        if wasAsked { begin = .now }
+        if force, known.server == nil, await alerts(client).contains(where: { $0.code == AlertCode.recoveryWaits.rawValue }) {
+            try confirmRecovery(try await plan(client), in: connection.dialogue)
+            begin = .now
+        } else if try await confirm(leaving: known.server, in: connection.dialogue, warning: { try? await plan(client).warning }) {
+            begin = .now
+        }
         if !force, let former = known.server, former != to {
             try await confirmRisks(at: former, lockouts: await lockouts(client, leaving: former), in: connection.dialogue) {
                 ((try? await plan(client).writes) ?? []).filter { !options.away || !$0.blocksSwitchover }
@@ -156,6 +160,17 @@ extension PrimaryChangeCommand {
         return true
     }
 
+    /// Asks before a recovered cluster takes over the servers. Without a question, it warns of what that gives up.
+    ///
+    /// - Throws: if the user declines.
+    func confirmRecovery(_ plan: FailoverPlan, in dialogue: Dialogue) throws(ToolError) {
+        // The request itself gets the refusal, with its hint.
+        guard let next = plan.next else { return }
+        let sentence = "continues with \(next) as the primary" + (plan.warning.map { "; \($0)" } ?? "")
+        guard options.yes || !dialogue.canAsk else { return try dialogue.confirm("The recovered cluster \(sentence)") }
+        if plan.warning != nil { warn("the recovered cluster \(sentence)") }
+    }
+
     /// Asks before a switchover would break a running write, such as a migration, or lock the application out. Without a terminal, it
     /// only warns of the latter.
     ///
@@ -188,8 +203,10 @@ extension PrimaryChangeCommand {
     }
 
     private func lockouts(_ client: AdminClient, leaving primary: String?) async -> [String] {
-        lockouts(among: (try? await client.call(API.status).alerts) ?? [], leaving: primary)
+        lockouts(among: await alerts(client), leaving: primary)
     }
+
+    private func alerts(_ client: AdminClient) async -> [AlertAnswer] { (try? await client.call(API.status).alerts) ?? [] }
 
     func plan(_ client: AdminClient) async throws(ToolError) -> FailoverPlan {
         var request = FailoverRequest(to: to, force: force ? true : nil)

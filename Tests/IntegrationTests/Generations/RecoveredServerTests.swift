@@ -28,6 +28,16 @@ extension IntegrationTests {
             for server in site.servers { try await server.waitForSavedGenerationMark() }
             try await site["db1"].execute("RESET PERSIST init_replica")
             try await site["db1"].waitForSavedGenerationMark()
+
+            // A server with the mark of a later recovery, such as a rehearsal, must not stop the cluster by being added.
+            try await site.insist("servers", "remove", "db1", "--yes")
+            let mark = try await site["db1"].value("SELECT @@init_replica")
+            try await site["db1"].execute("SET PERSIST init_replica = '\(mark.replacing(/id=[0-9]+/, with: "id=4000000000"))'")
+            let password = try site.folder.writePrivate(site.account.password, to: "again")
+            let url = site.url(of: "db1", user: site.account.name)
+            let refusal = try await site.cluster.tryControl(["servers", "add", "db1", url, "--password-file", password])
+            #expect(refusal.errors.contains("a recovered copy of this cluster has claimed it"), "\(refusal.errors)")
+            try await site.commit(7...7, at: "db2")
         }
 
         @Test("a recovery takes the commits that only the archive has, and those that only a replica has")
@@ -86,7 +96,10 @@ extension IntegrationTests {
 
             func expectReaders() async throws {
                 let foreign = "aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-9"
-                for served in [await site.read(after: fork.gtids), await site.read(after: "\(fork.gtids),\(foreign)"), await site.read(from: fork.place)] {
+                for served in [
+                    await site.read(after: fork.gtids), await site.read(after: "\(fork.gtids),\(foreign)"),
+                    await site.read(from: fork.place),
+                ] {
                     #expect(served.contains("@1=4") && !served.contains("@1=1") && !served.contains("ERROR"), "\(served)")
                 }
                 #expect(await site.read(from: fork.place).contains(/Rotate to \w+_g[0-9a-f]{12}\./))
@@ -124,7 +137,8 @@ extension IntegrationTests {
             let site = try await Site.forFailover(layout: .loopback)
             let (db1, node) = (site["db1"], site.cluster["n3"])
             func dumps() async throws -> [[String]] {
-                try await db1.query("SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%' ORDER BY id DESC LIMIT 1")
+                try await db1.query(
+                    "SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%' ORDER BY id DESC LIMIT 1")
             }
             // The names of the files are then Kingbus's own, which the old cluster could use again.
             for name in ["db2", "db1"] { try await site.change(to: name) }

@@ -5,6 +5,8 @@ extension ServerTask.Saved {
     init(_ gtids: GTIDSet, at target: ServerTarget) throws(ServerTaskError) {
         var found = ErrantTransactions(gtids.subtracting(try ServerSession(at: target).gtidSet("gtid_purged")))
         try found.read(at: target)
-        self.init(times: found.times, place: try ErrantCopy(of: found.gtids, at: target).place)
+        // The binlog may have none of them: they are purged, or only in the relay log.
+        let stored = found.gtids.subtracting(found.unread)
+        self.init(times: found.times, place: stored.isEmpty ? "" : try ErrantCopy(of: stored, at: target).place)
     }
 }

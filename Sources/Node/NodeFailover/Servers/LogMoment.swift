@@ -51,7 +51,7 @@ package struct LogTimes: Sendable {
         return LogMoment(
             required: state.requiredOfServers, index: state.index, eventBytes: snapshot.eventBytes,
             isCurrent: ageSeconds() < LogMoment.currentSeconds, isLeader: isLeader, isStarted: state.settings.upstream.isStarted,
- awaitsClaim: state.settings.failover.awaitsClaim
+            awaitsClaim: state.settings.failover.awaitsClaim
         ) { gtids in
             let waiter = Waiter<UInt64?>()
             let deadline = MonotonicTime.inMilliseconds(Self.searchTimeout)

@@ -12,7 +12,9 @@ extension SessionList {
         let others = clients.filter { $0.user == own.user }
         return others.first { dump in
             dump.isDump
-                && others.contains { !$0.isDump && $0.host == dump.host && $0.seconds <= Self.maxIdleSeconds && $0.id < max(ownID, dump.id) }
+                && others.contains {
+                    !$0.isDump && $0.host == dump.host && $0.seconds <= Self.maxIdleSeconds && $0.id < max(ownID, dump.id)
+                }
         }?.host
     }
 }

@@ -38,7 +38,8 @@ struct SessionList {
             func text(_ column: String) -> String { rows.text(row: row, column: column) ?? "" }
             return UInt32(text("Id")).map {
                 Session(
-                    id: $0, user: text("User"), host: text("Host").replacing(/:[0-9]+$/, with: ""), command: text("Command"), state: text("State"), text: text("Info"),
+                    id: $0, user: text("User"), host: text("Host").replacing(/:[0-9]+$/, with: ""), command: text("Command"),
+                    state: text("State"), text: text("Info"),
                     seconds: UInt64(text("Time")) ?? 0,
                     isReplication: text("User") == "system user" || applierAccounts.contains("'\(text("User"))'@'\(text("Host"))'"))
             }

@@ -199,7 +199,8 @@ struct ServerAdmission: Sendable {
         }
         try Self.checkVersion(connection.serverVersion)
         do throws(ClientError) {
-            let facts = try ObservedServer(of: connection)
+            var facts = try ObservedServer(of: connection)
+            facts.generationMark = try ServerMarks(at: connection).generation
             // If this node is paused, the server ends the session before another node can register it and make it the primary.
             try connection.query("SET SESSION wait_timeout = 5")
             return (connection, facts)
@@ -212,6 +213,17 @@ struct ServerAdmission: Sendable {
     func inventory() throws(AdminError) -> ServerInventory? {
         guard let (connection, facts) = try connect() else { return nil }
         do throws(ClientError) { return try ServerInventory(facts, over: connection) } catch { throw AdminError(error) }
+    }
+
+    /// Refuses a server whose mark would stop this cluster at its first poll. It may come from a rehearsal with a copy of a node.
+    static func checkGeneration(_ facts: ObservedServer, in state: LogState) throws(AdminError) {
+        let failover = state.settings.failover
+        guard let found = facts.generationMark?.generation(of: state.clusterID, at: facts.serverUUID),
+            found > failover.recovery?.generation ?? .first
+        else { return }
+        throw .notAdded(
+            .serverSettings, "a recovered copy of this cluster has claimed it (generation \(found))",
+            hint: "If that copy no longer runs, remove the comment kingbus_generation from the server's init_replica with SET PERSIST.")
     }
 
     /// From now on, the server is checked as a new one, and not as the one that has its name.

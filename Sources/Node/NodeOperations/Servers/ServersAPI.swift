@@ -80,7 +80,9 @@ struct ServersAPI: ServersBackend {
 
     /// Nil if the server is registered with this URL already, and is down.
     func inventory(_ admission: ServerAdmission) async throws(AdminError) -> ServerInventory? {
-        try await onThread { () throws(AdminError) in try admission.inventory() }
+        let inventory = try await onThread { () throws(AdminError) in try admission.inventory() }
+        if let inventory { try ServerAdmission.checkGeneration(inventory.facts, in: committed.snapshot.state) }
+        return inventory
     }
 
     /// Visits a server on a thread of its own, because each question blocks.

@@ -55,7 +55,22 @@ extension ReplicaConnection {
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {
         if service.sendsOn(request) { return refuse(request, .isolated, context) }
-        checkPlace(of: request, context)
+        guard let failure = request.refusal(afterRecoveryOf: service.committed.snapshot.state) else {
+            return checkPlace(of: request, context)
+        }
+        guard !failure.isTemporary else { return refuse(request, failure, context) }
+        // This error stops the reader for good, so it must not result from this node's lag.
+        let isCaughtUp = Reloadable(false)
+        let resume = suspend(context) { [self] in
+            guard let failure = request.refusal(afterRecoveryOf: service.committed.snapshot.state) else {
+                return checkPlace(of: request, context)
+            }
+            refuse(request, isCaughtUp.value ? failure : .isolated, context)
+        }
+        service.whenCaughtUp {
+            isCaughtUp.set($0)
+            resume()
+        }
     }
 
     func refuse(_ request: ReplicaRequest, _ failure: DumpFailure, _ context: ChannelHandlerContext) {

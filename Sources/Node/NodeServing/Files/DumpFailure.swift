@@ -52,6 +52,13 @@ struct DumpFailure: Error, CustomStringConvertible {
                 + "transactions could overwrite newer data. See kingbus-ctl status.")
     }
 
+    /// The reader has transactions that only the cluster from before a recovery had.
+    static func abandoned(_ gtids: GTIDSet) -> DumpFailure {
+        fatal(
+            "The client has transactions that were abandoned in a recovery of the cluster, so its data differs from the primary's. "
+                + "Restore its data from the primary. The transactions are: \(gtids.text(upTo: maxSummaryBytes))")
+    }
+
     /// A bounded reader is past the end of its dump.
     ///
     /// - Parameter end: the transaction before which the dump ends.
@@ -83,6 +90,9 @@ struct DumpFailure: Error, CustomStringConvertible {
     /// The leader ends this within seconds if the replica lacks the original transactions.
     static let unchecked = elsewhere(
         "This server may have transactions that were rolled back on another server, and Kingbus has yet to check it.")
+    static let uncompared = elsewhere("The cluster was recovered, and has yet to compare this server with its log.")
+    static let aheadOfRecovery = elsewhere(
+        "The cluster is being recovered, and does not have all transactions of the client yet; try again later.")
     static let unknownFile = fatal("Could not find first log file name in binary log index file")
     /// Expanded events have other lengths than the file's. A reader that adds them up would save a wrong position, and later continue
     /// there.
