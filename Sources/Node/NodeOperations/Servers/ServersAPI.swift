@@ -80,7 +80,9 @@ struct ServersAPI: ServersBackend {
 
     /// Nil if the server is registered with this URL already, and is down.
     func inventory(_ admission: ServerAdmission) async throws(AdminError) -> ServerInventory? {
-        try await onThread { () throws(AdminError) in try admission.inventory() }
+        let inventory = try await onThread { () throws(AdminError) in try admission.inventory() }
+        if let inventory { try ServerAdmission.checkGeneration(inventory.facts, in: committed.snapshot.state) }
+        return inventory
     }
 
     /// Visits a server on a thread of its own, because each question blocks.
@@ -222,6 +224,9 @@ extension ClusterSettings {
         case .held: throw refuse("it is held until an operator acts: \(server.reason)")
         }
         guard failover.openPrimary != nil else { throw refuse("there is no primary, so this server may have to be promoted again") }
+        guard !failover.awaitsClaim, !failover.isUncompared(server.serverUUID) else {
+            throw refuse("the cluster from before the recovery may have confirmed its commits to clients")
+        }
         guard earlier.isEmpty else {
             throw refuse("an earlier binlog file also contains errant transactions: \(earlier.brief)")
         }

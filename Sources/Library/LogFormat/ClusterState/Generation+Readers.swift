@@ -1,0 +1,58 @@
+import Common
+
+/// What distinguishes the generations for readers. The old and the new cluster may give one GTID or one file number to different things.
+extension Generation {
+    /// The bytes of "king".
+    private static let sourcePrefix: UInt64 = 0x6b69_6e67
+    private static let suffixPrefix: [UInt8] = Array("_g".utf8)
+    private static let suffixDigits: Int = 12
+
+    /// The empty transaction that the primary commits after the claim. A reader that has it has left the old cluster without any
+    /// transaction that this one lacks.
+    package var firstTransaction: GTIDSet {
+        var set = GTIDSet()
+        if let gtid = GTID(source: SourceID(high: Self.sourcePrefix << 32 | time, low: random), number: 1) { set.insert(gtid) }
+        return set
+    }
+
+    /// The members of a set that are the ``firstTransaction`` of any generation.
+    package static func firstTransactions(in gtids: GTIDSet) -> GTIDSet {
+        var set = GTIDSet()
+        for entry in gtids.entries where entry.source.high >> 32 == sourcePrefix { set.insert(source: entry.source, range: 1...1) }
+        return set.intersection(gtids)
+    }
+
+    /// The end of the base of its binlog files' names, such as `_g6b40b62de412`. That of a later generation sorts after it.
+    var fileSuffix: [UInt8] {
+        let digits = Array(String(time << 16 | random & 0xffff, radix: 16).utf8)
+        return Self.suffixPrefix + repeatElement(UInt8(ascii: "0"), count: Self.suffixDigits - digits.count) + digits
+    }
+
+    /// The base of a file's name without the ``fileSuffix`` of any generation.
+    static func removingFileSuffix(from base: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+        let suffix = base.suffix(suffixPrefix.count + suffixDigits)
+        guard suffix.count == suffixPrefix.count + suffixDigits, suffix.starts(with: suffixPrefix),
+            suffix.suffix(suffixDigits).allSatisfy("0123456789abcdef".utf8.contains)
+        else { return base }
+        return base.dropLast(suffix.count)
+    }
+}
+
+extension LogState {
+    /// Whether the next events must begin an epoch although the upstream is the same. The old cluster may have changed its upstream after
+    /// the recovered log, and so have given the next numbers to another server's files. An upstream's own names have only one meaning.
+    package var needsNamesOfGeneration: Bool {
+        let generation = settings.failover.generation
+        guard generation != .first, let base = fileNumbering?.base else { return false }
+        return !base.reversed().starts(with: generation.fileSuffix.reversed())
+    }
+
+    /// Whether a file that the log has not reached can only be one of the cluster from before a recovery. This cluster continues the
+    /// present base, or changes to one with its generation.
+    package func isOfReplacedCluster(_ file: [UInt8]) -> Bool {
+        guard let recovery = settings.failover.recovery, recovery.generation != .first, let base = BinlogName(file)?.base else {
+            return false
+        }
+        return base != BinlogName(servedFile)?.base && !base.reversed().starts(with: recovery.generation.fileSuffix.reversed())
+    }
+}
