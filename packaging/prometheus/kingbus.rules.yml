@@ -36,7 +36,7 @@ groups:
           runbook: docs/monitoring.md#kingbusnotreading
 
       - alert: KingbusCannotWrite
-        expr: max by (job, cluster, exported_cluster, code) (kingbus_alerts{code=~"no_primary|primary_gone|primary_closed|primary_stuck"}) > 0
+        expr: max by (job, cluster, exported_cluster, code) (kingbus_alerts{code=~"no_primary|primary_gone|primary_closed|primary_stuck|recovery_waits"}) > 0
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -44,7 +44,7 @@ groups:
           runbook: docs/monitoring.md#kingbuscannotwrite
 
       - alert: KingbusCommitsAtRisk
-        expr: max by (job, cluster, exported_cluster, code) (kingbus_alerts{code=~"bypass|primary_login|primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
+        expr: max by (job, cluster, exported_cluster, code) (kingbus_alerts{code=~"bypass|primary_login|primary_semi_sync|server_writable|upstream_other_transactions|transactions_abandoned"}) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -178,7 +178,7 @@ groups:
       - alert: KingbusNeedsAttention
         expr: >-
           max by (job, cluster, exported_cluster, code) (kingbus_alerts{
-          code!~"no_primary|primary_gone|primary_closed|primary_stuck|bypass|primary_login|primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
+          code!~"no_primary|primary_gone|primary_closed|primary_stuck|recovery_waits|bypass|primary_login|primary_semi_sync|server_writable|upstream_other_transactions|transactions_abandoned"}) > 0
         for: 2m
         labels: { severity: warning }
         annotations:

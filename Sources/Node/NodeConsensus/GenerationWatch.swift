@@ -32,6 +32,7 @@ package final class GenerationWatch: Sendable {
         /// Of the committed log.
         var claimed: Generation = .first
         var signature: [UInt8] = []
+        var awaitsClaim: Bool = false
         var signs: [String: NIODeadline] = [:]
         var abandoned: [String: Abandoned] = [:]
         var onChange: @Sendable () -> Void = {}
@@ -58,6 +59,9 @@ package final class GenerationWatch: Sendable {
 
     /// The generation that has authority, as far as this node knows: the replacing one, or else the last claim of its committed log.
     package var current: Generation { state.withLock { $0.knowledge.replacement?.generation ?? $0.claimed } }
+
+    /// Whether this node's log has a recovery whose claim is not known to be committed.
+    package var awaitsClaim: Bool { state.withLock { $0.awaitsClaim } }
 
     /// ``current`` and its signature, as `GENERATION.SIGNATURE`, for proxies to pass on. Nil if the cluster was never recovered.
     package var token: String? {
@@ -91,10 +95,11 @@ package final class GenerationWatch: Sendable {
     }
 
     /// Takes over the node's log. Only a committed claim is passed on to others.
-    func follow(latest: LogState, committed: LogState, isMember: Bool) {
+    package func follow(latest: LogState, committed: LogState, isMember: Bool) {
         update { state in
             state.clusterID = latest.clusterID
             state.claimed = committed.settings.failover.generation
+            state.awaitsClaim = latest.settings.failover.recovery.map { $0.generation > state.claimed } ?? false
             // A waiting recovery has no signature of the generation before it.
             state.signature = committed.settings.failover.recovery?.signature ?? []
             state.knowledge.follow(latest.settings.failover, isMember: isMember)

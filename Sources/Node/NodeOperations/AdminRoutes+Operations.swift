@@ -42,7 +42,8 @@ extension AdminRoutes {
             archive: ArchiveAPI(
                 log: log, consensus: consensus, archiver: archiver, observer: observer, proposer: proposer, purger: purger, logger: logger),
             drill: DrillAPI(log: log, committed: committed, observer: observer, proposer: proposer),
-            controls: ControlsAPI(committed: committed, failover: failover, proposer: proposer, node: identity.name),
+            controls: ControlsAPI(
+                committed: committed, failover: failover, proposer: proposer, node: identity.name, replacement: { observer.replacement }),
             metrics: metrics,
             probes: probes, cluster: NameAPI(committed: committed, proposer: proposer), handover: servers,
             routing: RoutingAPI(consensus: consensus, failover: failover, observer: observer),

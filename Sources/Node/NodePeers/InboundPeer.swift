@@ -103,7 +103,8 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
         if let channel = context?.channel { owner.forgetStranger(channel) }
         let speaker = MemberID(name: hello.name, incarnation: hello.incarnation)
         let admission = PeerAdmission(
-            local: owner.local, members: owner.members, memory: owner.memories[speaker], takesPart: owner.takesPart)
+            local: owner.local, members: owner.members, memory: owner.memories[speaker], takesPart: owner.takesPart,
+            awaitsClaim: owner.generations.awaitsClaim)
         switch admission.check(hello) {
         case .member:
             member = speaker
@@ -111,25 +112,25 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
             owner.remember(speaker, hello.run)
             owner.admitted(self)
             watchSilence()
-            send(PeerAnswer(refusal: nil, hello: PeerHello(owner.local)))
+            send(PeerAnswer(refusal: nil, hello: owner.answeringHello))
         case .prober:
             prober = speaker
             session.admitProbe()
             watchSilence()
-            send(PeerAnswer(refusal: nil, hello: PeerHello(owner.local)))
+            send(PeerAnswer(refusal: nil, hello: owner.answeringHello))
         case .probe:
             watchSilence()
-            send(PeerAnswer(refusal: nil, hello: PeerHello(owner.local)))
+            send(PeerAnswer(refusal: nil, hello: owner.answeringHello))
         case .founding:
             session.admitFounding()
             watchSilence()
-            send(PeerAnswer(refusal: nil, hello: PeerHello(owner.local)))
+            send(PeerAnswer(refusal: nil, hello: owner.answeringHello))
         case .refused(let refusal): refuse(refusal)
         }
     }
 
     private func refuse(_ refusal: PeerError) {
-        send(PeerAnswer(refusal: refusal, hello: PeerHello(owner.local)))
+        send(PeerAnswer(refusal: refusal, hello: owner.answeringHello))
         endWhenSent()
     }
 
@@ -142,14 +143,17 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
     }
 
     private func answer(_ id: UInt64, _ body: [UInt8]) {
-        guard let member else { return }
         guard openRequests < Self.maxOpenRequests else { return respond(id, nil) }
         openRequests += 1
-        let handler = owner.handlers.request
         let loop = owner.loop
-        Task {
-            let answer = await handler(member, body)
-            loop.execute {
+        Task { [handlers = owner.handlers, member, name] in
+            var answer: [UInt8] = []
+            if let member {
+                answer = await handlers.request(member, body)
+            } else if let call = FormerMemberCall(decoding: body) {
+                answer = await handlers.call(name, call).encoded()
+            }
+            loop.execute { [answer] in
                 self.openRequests -= 1
                 self.respond(id, answer.count <= PeerFrame.maxRequestBytes ? answer : nil)
             }
@@ -176,7 +180,7 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
             do { try await handler(entry) } catch { refusal = PeerError(.notFounded, "the first log entry was rejected: \(error)") }
             let outcome = refusal
             loop.execute {
-                self.send(PeerAnswer(refusal: outcome, hello: PeerHello(self.owner.local)))
+                self.send(PeerAnswer(refusal: outcome, hello: self.owner.answeringHello))
                 self.endWhenSent()
             }
         }

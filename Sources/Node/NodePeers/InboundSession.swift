@@ -60,8 +60,11 @@ struct InboundSession {
         openParser()
     }
 
-    /// Lets the other node look at this one, and ask for a file of its log.
-    mutating func admitProbe() { state = .prober }
+    /// Lets the other node look at this one, ask for a file of its log, and send a ``FormerMemberCall``.
+    mutating func admitProbe() {
+        state = .prober
+        parser.maxBodyBytes = PeerFrame.maxBodyBytes
+    }
 
     private mutating func openParser() {
         parser.maxBodyBytes = PeerFrame.maxBodyBytes
@@ -103,16 +106,25 @@ struct InboundSession {
             }
             return nil
         case .prober:
-            guard let part = try parser.next() else { return nil }
-            guard case .frame(.fetch, _, let body) = part, body.readableBytes == 16 else {
-                throw CodecError(.invalid, at: 0, "a probe connection may only request a log segment")
+            while let part = try parser.next() {
+                if let action = try receiveProbing(part) { return action }
             }
-            state = .waiting
-            return body.withUnsafeReadableBytes { bytes in
-                .fetch(
-                    index: bytes.loadUnaligned(as: UInt64.self).littleEndian,
-                    offset: bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self).littleEndian)
-            }
+            return nil
+        }
+    }
+
+    private mutating func receiveProbing(_ part: PeerFrameParser.Part) throws -> Action? {
+        if case .frame(.request, let flags, let body) = part {
+            return try pieces.take(.request, flags, body).map { .request($0.id, $0.bytes) }
+        }
+        guard case .frame(.fetch, _, let body) = part, body.readableBytes == 16 else {
+            throw CodecError(.invalid, at: 0, "a probe connection may only request a log segment, or call a former member")
+        }
+        state = .waiting
+        return body.withUnsafeReadableBytes { bytes in
+            .fetch(
+                index: bytes.loadUnaligned(as: UInt64.self).littleEndian,
+                offset: bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self).littleEndian)
         }
     }
 

@@ -20,6 +20,8 @@ package struct PeerAdmission: Hashable, Sendable {
     var memory: PeerMemory?
     /// Whether this node takes part in the cluster. It does not while it repairs its log.
     var takesPart = true
+    /// Whether this node was recovered, and has not claimed its generation yet.
+    var awaitsClaim: Bool = false
 
     func check(_ hello: PeerHello) -> Verdict {
         guard hello.version == PeerHello.currentVersion else { return .refused(Self.otherVersion(hello.version, local)) }
@@ -97,9 +99,16 @@ package struct PeerAdmission: Hashable, Sendable {
         hello.expected.map(local.formerMembers.contains) ?? false && local.formerMembers.contains(hello.identity)
     }
 
-    /// This error code ends the process of the other node. Otherwise, if two lost members returned, they could continue the old cluster.
+    /// This error code ends the process of the other node, unless a generation stops it. Otherwise, if two lost members returned, they could
+    /// continue the old cluster. Before the claim, that cluster still has authority.
     private func formerMember(_ hello: PeerHello) -> PeerError {
-        PeerError(
+        guard !awaitsClaim else {
+            return PeerError(
+                .wait,
+                "\(local.name) has left this cluster with kingbus-ctl recover, and waits to replace it. To undo that, start \(local.name) "
+                    + "with an empty data directory, and run kingbus-ctl apply")
+        }
+        return PeerError(
             .olderCopy,
             "\(local.name) has left the cluster of \(hello.name) with --force-new-cluster, after most members were lost, and continues "
                 + "without \(hello.name). To add \(hello.name) to the new cluster: move its data directory aside, and start it with --join "

@@ -120,6 +120,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     private func answered(_ answer: PeerAnswer, _ peer: OutboundPeer) {
         guard !isStopped, !isUp else { return }
         var answer = answer
+        answer.refusal = owner.recordGeneration(in: answer)
         if answer.refusal == nil, let hello = answer.hello {
             answer.refusal = hello.releaseRefusal(hasOldLog: owner.hasOldLog)
             probed = (hello.run.id, isSupported: answer.refusal == nil)

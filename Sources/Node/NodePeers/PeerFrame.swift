@@ -20,7 +20,7 @@ import Common
 /// | 4 append | dialer | from, to, term, previous index and term, commit index (8 each), 1 for a snapshot (1), count of entries (4), which follow |
 /// | 5 entry | dialer | an entry's header as ``EntryHeader/encode(into:)`` gives it; its payload follows |
 /// | 6 data | either | the next bytes of the payload; all but the last of an entry have ``PeerFrame/maxDataBytes`` |
-/// | 7 request | dialer | id (8), bytes |
+/// | 7 request | dialer | id (8), bytes; on a visit, a ``FormerMemberCall`` |
 /// | 8 response | listener | id (8), bytes |
 /// | 9 report | dialer | bytes |
 /// | 10 found | dialer | the header of the entry that the log begins with; its payload follows |

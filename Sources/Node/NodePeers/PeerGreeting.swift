@@ -71,7 +71,8 @@ struct PeerAnswer: Sendable, Hashable {
     var hello: PeerHello?
 
     /// Flags (1): bit 0 refused, bit 1 a hello follows; then the code and message of a refusal, then the hello, and the number of the supported
-    /// feature level (8), and the room for the log (8) if it is known. Release 0.8.0 ignores the room, and does not send it.
+    /// feature level (8), the room for the log (8; all ones if it is unknown), and the generation as a string. Release 0.8.0 ignores the last
+    /// two, and does not send them.
     func encoded() -> [UInt8] {
         var bytes: [UInt8] = [(refusal == nil ? 0 : 1) | (hello == nil ? 0 : 2)]
         if let refusal {
@@ -81,7 +82,8 @@ struct PeerAnswer: Sendable, Hashable {
         if let hello {
             hello.encode(into: &bytes)
             bytes.append(littleEndian: hello.supportedLevel.rawValue)
-            if let room = hello.logRoomBytes { bytes.append(littleEndian: room) }
+            if hello.logRoomBytes != nil || hello.generation != .first { bytes.append(littleEndian: hello.logRoomBytes ?? .max) }
+            if hello.generation != .first { bytes.append(string: "\(hello.generation)") }
         }
         return bytes
     }
@@ -103,7 +105,13 @@ struct PeerAnswer: Sendable, Hashable {
         hello = flags & 2 == 0 ? nil : try PeerHello(from: &reader)
         // A newer release can also read everything that this one writes.
         if reader.remaining >= 8 { hello?.supportedLevel = FeatureLevel(rawValue: try reader.uint64()) ?? .supported }
-        if reader.remaining >= 8 { hello?.logRoomBytes = try reader.uint64() }
+        if reader.remaining >= 8, case let room = try reader.uint64(), room != .max { hello?.logRoomBytes = room }
+        if reader.remaining >= 2 {
+            guard let generation = Generation(parsing: try reader.string(atMost: PeerHello.maxNameBytes)) else {
+                throw CodecError(.invalid, at: reader.offset, "a response with an invalid generation")
+            }
+            hello?.generation = generation
+        }
         guard refusal != nil || hello != nil else { throw CodecError(.invalid, at: 0, "a response with neither a refusal nor a hello") }
     }
 }

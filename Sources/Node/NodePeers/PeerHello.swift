@@ -39,6 +39,8 @@ package struct PeerHello: Sendable, Hashable {
     package var supportedLevel = FeatureLevel.one
     /// The size to which the log could grow on the node's disk when it started. Only known from an answer of release 0.9.0 or newer.
     package var logRoomBytes: UInt64?
+    /// See ``GenerationWatch/current``. Only known from an answer of release 0.9.0 or newer, because 0.8.0 refuses a longer hello.
+    var generation: Generation = .first
 
     var identity: PeerIdentity { PeerIdentity(name: name, incarnation: incarnation) }
 

@@ -59,7 +59,7 @@ extension Peers {
     /// - Throws: ``PeerError`` as ``probe(_:expecting:)``, or if the node does not take the entry.
     func found(_ entry: LogEntry, at address: HostPort, expecting: (name: String, incarnation: UInt64)) async throws {
         let isSent = NIOLoopBoundBox.makeBoxSendingValue(false, eventLoop: loop)
-        _ = try await connectOnce(address, expecting: expecting, isProbe: false, timeout: Self.foundingTimeout) { peer in
+        _ = try await connectOnce(address, expecting: expecting, isProbe: false, timeout: Self.foundingTimeout) { peer, _ in
             // The first answer is for the hello, the second for the entry.
             if isSent.value { return true }
             isSent.value = true
@@ -70,9 +70,10 @@ extension Peers {
 
     /// Connects to a node, and calls `onAccepted` for each answer that is not a refusal. If it returns true, the visit ends with the hello
     /// in that answer. `timeout` begins when the connection is open.
-    private func connectOnce(
+    func connectOnce(
         _ address: HostPort, expecting: (name: String, incarnation: UInt64)?, isProbe: Bool, timeout: TimeAmount,
-        lookupTimeout: TimeAmount = Connector.defaultLookupTimeout, onAccepted: @escaping @Sendable (OutboundPeer) -> Bool = { _ in true }
+        lookupTimeout: TimeAmount = Connector.defaultLookupTimeout,
+        onAccepted: @escaping @Sendable (OutboundPeer, PeerHello) -> Bool = { _, _ in true }
     ) -> EventLoopFuture<PeerHello> {
         let expected = expecting.map { PeerIdentity(name: $0.name, incarnation: $0.incarnation) }
         return loop.flatSubmit { () -> EventLoopFuture<PeerHello> in
@@ -91,11 +92,11 @@ extension Peers {
                 peer.end(PeerError(.unreachable, "the probe is complete"))
             }
             peer.onAnswer = { [weak peer] answer in
-                if let refusal = answer.refusal { return finish(.failure(refusal)) }
+                if let refusal = self.recordGeneration(in: answer) { return finish(.failure(refusal)) }
                 guard let peer, let hello = answer.hello else {
                     return finish(.failure(PeerError(.foreign, "\(address) did not send its name")))
                 }
-                if onAccepted(peer) { finish(.success(hello)) }
+                if onAccepted(peer, hello) { finish(.success(hello)) }
             }
             peer.onEnd = { finish(.failure($0)) }
             self.connect(peer, to: address, lookupTimeout: lookupTimeout).assumeIsolated().whenComplete { result in

@@ -30,7 +30,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
         /// Nil if this node's log is empty.
         var clusterID: SourceID?
         /// The value of `--initial-cluster` as `n1=host:port,…`; empty if there is none.
-        var initialCluster: String
+        package var initialCluster: String
         /// Addresses as `host:port`, at which others reach this node.
         var peer: String
         var mysql: String
@@ -71,6 +71,8 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
         var connected: @Sendable (MemberID) -> Void = { _ in }
         /// Returns the answer to a request, of at most ``PeerFrame/maxRequestBytes``.
         package var request: @Sendable (MemberID, [UInt8]) async -> [UInt8] = { _, _ in [] }
+        /// Responds to the ``FormerMemberCall`` of the node with this name, which is not a member.
+        package var call: @Sendable (String, FormerMemberCall) async -> FormerMemberCall.Response = { _, _ in .init() }
         package var report: @Sendable (MemberID, [UInt8]) -> Void = { _, _ in }
         /// Takes the first entry, which only an empty node gets. The entry must be durable when this returns. The handler must check that
         /// the entry's chain follows from the cluster's id.
@@ -108,6 +110,8 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     package var tls: PeerTLS? { currentTLS.value }
     let catalog: SegmentCatalog
     let spoolDirectory: String
+    /// Gets the generation in each answer of another node.
+    package let generations: GenerationWatch
     let logger: Logger
     /// False while the node repairs its log before it starts.
     let takesPart: Bool
@@ -176,8 +180,10 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     ///   - group: one of its event loops is used.
     package init(
         listen: HostPort, tls: PeerTLS?, local: Local, catalog: SegmentCatalog, spoolDirectory: String, group: any EventLoopGroup,
-        logger: Logger, takesPart: Bool = true, memoryFile: PeerMemoryFile? = nil, silence: TimeAmount = InboundPeer.silence
+        logger: Logger, takesPart: Bool = true, memoryFile: PeerMemoryFile? = nil, silence: TimeAmount = InboundPeer.silence,
+        generations: GenerationWatch = GenerationWatch()
     ) {
+        self.generations = generations
         self.listen = listen
         currentTLS = Reloadable(tls)
         self.local = local

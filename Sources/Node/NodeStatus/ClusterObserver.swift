@@ -45,6 +45,8 @@ package struct ClusterObserver: Sendable {
     package let sharedFiles: Reloadable<[SharedFile: [UInt8]]> = Reloadable([:])
     /// Set while the node refuses a changed certificate, token or secret file.
     package let reloadAlert = Reloadable<AlertAnswer?>(nil)
+    /// On the leader of a recovered cluster: the alerts about the members from before the recovery.
+    package let formerMemberAlerts: Reloadable<[AlertAnswer]> = Reloadable([])
     /// The archiver is created after the observer, because its retention depends on the members' reports.
     package let archiver = Reloadable<Archiver?>(nil)
     /// The last reports of the other members.
@@ -80,6 +82,9 @@ package struct ClusterObserver: Sendable {
 
     private var committed: CommittedLog { consensus.committed }
 
+    /// The alert `cluster_replaced`; nil unless a higher generation has replaced this node's cluster.
+    package var replacement: AlertAnswer? { consensus.generations.replacement?.alert(at: identity.name) }
+
     /// The cluster as this node knows it, from its own state and the other members' reports.
     package func clusterView() -> ClusterView {
         let role = consensus.currentRole
@@ -100,6 +105,20 @@ package struct ClusterObserver: Sendable {
             history: state.settings.history, hasServerLogin: !state.settings.sealedServerLogin.isEmpty,
             readers: view.allFacts.mapValues { $0.readers.besides(state) }, openRun: state.openRun,
             isUpstreamStarted: state.settings.upstream.isStarted, tls: state.settings.tls)
+    }
+
+    /// The response to `GET /v1/servers`. A replaced node gives no advice: it would take the real primary for a faulty replica.
+    package func serversAnswer() -> ServersAnswer {
+        var answer = serverOverview().answer
+        guard let replacement else { return answer }
+        (answer.paused, answer.waitsFor, answer.next) = (replacement.message, nil, nil)
+        for index in answer.servers.indices {
+            var server = answer.servers[index]
+            (server.problems, server.problemCodes, server.choice, server.isCandidate) = ([], [], nil, false)
+            (server.missingGTIDSet, server.surplusGTIDSet) = (nil, nil)
+            answer.servers[index] = server
+        }
+        return answer
     }
 
     /// The cluster's TLS settings, and whether this node's MySQL and admin ports use the same certificate.
@@ -129,7 +148,8 @@ package struct ClusterObserver: Sendable {
 
     /// The alerts of the whole cluster, and of the registered MySQL servers.
     func allAlerts(_ view: ClusterView) -> [AlertAnswer] {
-        // Everything else that a removed node knows is out of date.
+        // Everything else that a removed or replaced node knows is out of date.
+        if let replacement { return [replacement] }
         if isRemoved() { return [AlertAnswer(removed: identity.name)] }
         let servers = serverOverview(view)
         return view.alerts(at: servers.primaryState) + (archiveOverview(view)?.alerts ?? []) + servers.alerts + drillOverview(view).alerts
@@ -167,7 +187,8 @@ package struct ClusterObserver: Sendable {
             fingerprints: sharedFiles.value.reduce(into: [:]) { $0[$1.key.rawValue] = sealer.fingerprint(of: $1.value) },
             diskMinimumBytes: space.minimumBytes, logRoomBytes: logRoom(space).byteCount, archive: reportedArchive(state), zone: zone,
             unheard: others.filter { received[memberID($0)]?.isFresh(.now()) != true }.map(\.name),
-            registered: mysql.registeredReplicas, proxies: proxies.contacts())
+            registered: mysql.registeredReplicas, proxies: proxies.contacts(),
+            replacedBy: consensus.generations.replacement.map { "\($0.generation)" })
     }
 
     private func reportedArchive(_ state: LogState) -> ReportedArchive? {
@@ -265,7 +286,7 @@ package struct ClusterObserver: Sendable {
                         "reading from the upstream is paused: too many members are low on disk space for a quorum to store more events",
                     hint: "Free up space on their disks; reading then resumes automatically. \(Self.spaceHint(state))"))
         }
-        alerts += oneWayAlerts(state) + consumerAlerts(state)
+        alerts += oneWayAlerts(state) + consumerAlerts(state) + formerMemberAlerts.value
         let status = upstream.status
         let primary = state.settings.failover.primary?.server
         // While the upstream is stopped, any failures are left over from an earlier time as the leader.

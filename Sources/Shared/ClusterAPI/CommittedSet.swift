@@ -37,7 +37,7 @@ package struct CommittedSet: Sendable {
 
     private static func askOnce(_ endpoints: [String], _ get: AdminClient.NodeReader) async throws(ToolError) -> CommittedSet {
         let first = try await answers(endpoints, get)
-        guard let known = first.max(by: { $0.status.term < $1.status.term }) else {
+        guard let known = first.filter({ !$0.status.isReplaced }).max(by: { $0.status.term < $1.status.term }) ?? first.first else {
             throw ToolError(
                 .unreachable, "no node responds: \(endpoints.joined(separator: ", "))",
                 hint: "check that kingbus-node is running, and specify its --admin-listen address")
@@ -101,7 +101,9 @@ package struct CommittedSet: Sendable {
 
     /// The last answer of each node of a cluster.
     private static func byName(_ answers: [Answer], of cluster: String?) -> [String: Answer] {
-        Dictionary(answers.filter { $0.status.clusterID == cluster }.map { ($0.status.node, $0) }) { $1 }
+        // A replaced node may have a higher term than the cluster, and the name of a member.
+        let current = answers.filter { $0.status.clusterID == cluster && !$0.status.isReplaced }
+        return Dictionary(current.map { ($0.status.node, $0) }) { $1 }
     }
 }
 

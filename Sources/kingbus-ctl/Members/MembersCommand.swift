@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterSetup
 import Common
 import Job
 
@@ -72,7 +73,7 @@ struct MembersCommand: AsyncParsableCommand {
         }
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let answer = try await client.request(API.addMember, MemberAddition(name: name, peer: peer))
+            let answer = try await client.add(MemberAddition(name: name, peer: peer))
             try print(answer) { () throws(ToolError) in
                 try answer.decoded().role(of: name) == .learner
                     ? "member \(name) added; it becomes a voter once it has caught up (see kingbus-ctl members list)\n"

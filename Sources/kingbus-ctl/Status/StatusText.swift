@@ -38,6 +38,7 @@ struct StatusText {
 
     private var summary: String {
         var table = Table(["cluster", status.clusterName.map { "\($0) (\(status.clusterID ?? ""))" } ?? status.clusterID ?? Wording.absent])
+        if let generation = status.generation { table.add(["generation", generation]) }
         table.add(["answered by", "\(status.node) (version \(status.version))"])
         table.add(["version", Releases.text(status.members, featureLevel: status.featureLevel)])
         table.add(["leader", "\(status.leader ?? "none"), term \(status.term)"])

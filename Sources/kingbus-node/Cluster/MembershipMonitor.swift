@@ -45,7 +45,7 @@ final class MembershipMonitor: Sendable {
     func checkMembership() {
         // A leader only sends to members.
         guard !consensus.hasLeader else { return isRemovalConfirmed.withLock { $0 = false } }
-        guard !isRemoved else { return }
+        guard !isRemoved, consensus.generations.replacement == nil else { return }
         for peer in peers.reachable {
             Task {
                 guard let bytes = try? await peers.request(MembershipCheck.request, of: peer, timeout: Self.checkTimeout),

@@ -39,6 +39,8 @@ final class Node: Sendable {
     private let peers: Peers
     private let observer: ClusterObserver
     private let membership: MembershipMonitor
+    private let formerMembers: FormerMemberCaller
+    private let replaced: ReplacedNode
     private let secretRotation: SecretRotation
     private let purger: Purger
     private let archiveOpener: ArchiveOpener
@@ -104,7 +106,8 @@ final class Node: Sendable {
             log: log, committedState: committedState, lastIndex: state.index, termRuns: start.termRuns, hardState: start.hardState,
             options: options)
         consensus = Consensus(
-            loop: peers.loop, log: log, state: state, committedState: committedState, raft: raft, committed: committed, logger: logger)
+            loop: peers.loop, log: log, state: state, committedState: committedState, raft: raft, committed: committed,
+            generations: peers.generations, logger: logger)
         upstream = Upstream(
             consensus: consensus, sealer: sealer,
             options: Upstream.Options(
@@ -149,6 +152,9 @@ final class Node: Sendable {
             limits: ports.budgets.reached, repairStatus: { [repair] in repair.status }, isRemoved: { [membership] in membership.isRemoved })
         observer.certificates.set((try? configuration.certificates()) ?? [])
         observer.sharedFiles.set(configuration.sharedFiles())
+        formerMembers = FormerMemberCaller(consensus: consensus, peers: peers, observer: observer)
+        replaced = ReplacedNode(
+            log: log, consensus: consensus, indexes: mysql.indexes, forcesNewCluster: configuration.forcesNewCluster, logger: logger)
         let proposer = SettingsProposer(consensus: consensus, observer: observer, logger: logger)
         secretRotation = SecretRotation(
             sealer: sealer, consensus: consensus, upstream: upstream, failover: failover, mysql: mysql, observer: observer,
@@ -237,6 +243,8 @@ final class Node: Sendable {
                     .init(service: MySQLOpening { [self] in try openToClients() }, failureTerminationBehavior: .gracefullyShutdownGroup),
                     .init(service: RepeatingService { [self] in await purger.keepRetention() }),
                     .init(service: RepeatingService { [self] in sampler.recordSample() }),
+                    .init(service: RepeatingService { [self] in formerMembers.callAll() }),
+                    .init(service: RepeatingService { [self] in await attendToReplacement() }),
                     .init(service: HangupService { [self] in reloader.reloadOptions() }),
                     .init(service: RepeatingService { [self] in await reloader.reloadChangedFiles() }),
                     .init(service: RepeatingService { [self] in await certificateMonitor.check() }),
@@ -254,6 +262,13 @@ final class Node: Sendable {
             hasLeader: { [consensus] in consensus.hasLeader },
             joining: { [self] in configuration.rejoins ? Joining(reloader.configuration) : nil },
             directory: log.directory, end: { NodeFailure().end($0) }, logger: logger)
+    }
+
+    /// With `--rejoin`, a replaced node asks the new cluster to admit it.
+    private func attendToReplacement() async {
+        guard consensus.generations.replacement != nil else { return }
+        await replaced.save()
+        if configuration.rejoins { try? await Joining(reloader.configuration)?.request() }
     }
 
     /// Connects the parts, and starts consensus.
@@ -277,8 +292,12 @@ final class Node: Sendable {
             request == MembershipCheck.request
                 ? await membership.answerMembership(of: member) : await AdminRouter.answer(request, by: routes)
         }
+        handlers.call = { [replaced] caller, call in await replaced.respond(to: call, from: caller) }
         handlers.report = { member, bytes in
             guard let report = reports.record(bytes, from: member, applied: consensus.committed.snapshot.state.index) else { return }
+            if let generation = report.replacedBy.flatMap({ Generation(parsing: $0) }) {
+                consensus.generations.record(generation, at: "node \(report.name)")
+            }
             peers.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
             consensus.setHasReaders(!report.replicas.isEmpty, at: member)
             // This report may complete the majority that a failover waits for.
@@ -337,6 +356,13 @@ final class Node: Sendable {
                 // End the dumps of former primaries. They may have begun before another primary was chosen.
                 mysql.registry.closeDumps(of: Set(settings.failover.servers.filter { $0.standing == .left }.map(\.serverUUID)))
             }
+            consensus.onGenerationChange = { [self] in
+                guard consensus.generations.replacement != nil else { return }
+                Task { await replaced.save() }
+                mysql.endDumpsForGood()
+                // Proxies wait for this signal.
+                observer.serverChanges.announce()
+            }
             consensus.onMessages = { peers.send($0) }
             consensus.onMembershipChange = { peers.setMembers($0.members) }
             upstream.setFollowers { [self] in Set(observer.clusterView().replicas.compactMap(\.serverUUID)) }
@@ -392,6 +418,7 @@ final class Node: Sendable {
 
     private func reportRole() {
         guard let manager = ServiceManager.shared else { return }
+        if observer.replacement != nil { return manager.report("its cluster was replaced", isReady: isServing) }
         if membership.isRemoved { return manager.report("removed from the cluster", isReady: isServing) }
         manager.report(consensus.currentRole, isReady: isServing)
     }

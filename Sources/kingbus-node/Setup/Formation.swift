@@ -13,6 +13,7 @@ import NodeResources
 ///   The others receive the log's first entry.
 /// - With `--join`, the node asks a member to add it, and then receives the first entry too.
 /// - With both, the node joins if it finds a cluster, or is not in the list. It creates none while a node of either option may have one.
+/// - A replaced node that the new cluster has admitted never creates one, whatever its options are.
 ///
 /// A node that has lost its data directory receives nothing until the old member is removed and the new one added: by an operator, or by
 /// the leader if the node has `--rejoin`.
@@ -47,9 +48,11 @@ actor Formation {
     /// - Parameter phase: set to what this node waits for.
     /// - Returns: the state after the cluster's first entry, which is durable on this node.
     func run(_ phase: Reloadable<StartPhase>) async throws -> LogState {
-        let isListed = configuration.initialCluster?[configuration.name] != nil
+        let isReturning = log.recovered.isReturning
+        if isReturning { logger.info("the log of the replaced cluster is set aside; waiting for the log of the new cluster") }
+        let isListed = !isReturning && configuration.initialCluster?[configuration.name] != nil
         let others = configuration.initialCluster?.entries.filter { isListed && $0.name != configuration.name } ?? []
-        let (seeds, joining) = (configuration.seeds, Joining(configuration))
+        let (seeds, joining) = (configuration.seeds && !isReturning, Joining(configuration))
         if !others.isEmpty {
             logger.info(
                 seeds

@@ -44,7 +44,7 @@ struct NodeStart {
         }
         let recovered = log.recovered
         if let reason = recovered.truncation { logger.notice("crash recovery truncated the incomplete end of the cluster log: \(reason)") }
-        let isAlone = configuration.isAlone
+        let isAlone = configuration.isAlone && !recovered.isReturning
         let sealer = try Sealer(
             file: configuration.secretFile, makesKey: recovered.state.map(\.settings.keyCheck.isEmpty) ?? isAlone,
             dataDirectory: log.directory)
@@ -53,11 +53,16 @@ struct NodeStart {
         let core = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         var own = Peers.Local(configuration, recovered.identity, recovered.state?.clusterID, PeerRun(log))
         own.formerMembers = Set(recovered.formerMembers.map { PeerIdentity(name: $0.name, incarnation: $0.incarnation) })
+        // Another empty node must not create a cluster with this one.
+        if recovered.isReturning { own.initialCluster = "" }
+        let generations = GenerationWatch(
+            sealer: sealer,
+            replacement: recovered.replacement.flatMap { $0.applies(to: recovered.identity) ? .init($0.generation, at: $0.source) : nil })
         if recovered.state == nil { own.logRoomBytes = try configuration.room(for: log).byteCount }
         let peers = Peers(
             listen: configuration.peerListen, tls: try configuration.peerTLS.map { try PeerTLS($0) }, local: own, catalog: log.catalog,
             spoolDirectory: log.spoolDirectory, group: core, logger: logger,
-            memoryFile: PeerMemoryFile(path: log.directory + "/peers.json"))
+            memoryFile: PeerMemoryFile(path: log.directory + "/peers.json"), generations: generations)
         if let state = recovered.state {
             if let initialCluster = configuration.initialCluster {
                 logger.info("--initial-cluster \(initialCluster) is ignored: the data directory already belongs to a cluster")
@@ -69,6 +74,9 @@ struct NodeStart {
             configuration.logIgnoredUser(state.settings, sealer, logger)
             configuration.logIgnoredUpstreamPassword(state, sealer, logger)
             configuration.logIgnoredIdentity(state, logger)
+            // The answers may already show a higher generation. Nobody can ask this node yet what is committed.
+            let isMember = state.membership.members.contains { memberID($0) == memberID(recovered.identity) }
+            generations.follow(latest: state, committed: state, isMember: isMember)
             do {
                 try await peers.checkIn(with: state.membership.members.filter { memberID($0) != memberID(recovered.identity) })
             } catch let error as PeerError {
@@ -78,7 +86,7 @@ struct NodeStart {
                 configuration: configuration, log: log, sealer: sealer, peers: peers, core: core, state: state,
                 termRuns: recovered.termRuns, hardState: recovered.hardState, isNew: false)
         }
-        if configuration.seeds, !configuration.upstreamURLs.isEmpty, configuration.upstreamPassword == nil {
+        if configuration.seeds, !recovered.isReturning, !configuration.upstreamURLs.isEmpty, configuration.upstreamPassword == nil {
             configuration.upstreamPassword = PasswordInput.ask("Password of the upstream \(configuration.upstreamURLs[0]): ")
         }
         let formation = Formation(log: log, configuration: configuration, sealer: sealer, peers: peers, logger: logger)

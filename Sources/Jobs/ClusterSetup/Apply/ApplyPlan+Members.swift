@@ -11,16 +11,29 @@ extension ApplyPlan {
         let endpoints = file.access.endpoints
         let addresses = endpoints.compactMap { HostPort(parsing: $0.split(separator: "/").last ?? "", defaultPort: 443) }
         var (listed, additions, isKnown): (Set<String>, [MemberAddition], Bool) = ([], [], true)
+        var former: Set<String> = []
         for (endpoint, address) in zip(endpoints, addresses) {
             let member = status.members.first { $0.admin == "\(address)" }
             if let member { listed.insert(member.name) }
             // Each node is asked, because a member counts as reachable for some seconds after an empty node has taken its place.
             do throws(ToolError) {
-                let name = try await client.request(API.status, from: endpoint, within: Self.answerTime).decoded().node
+                let own = try await client.request(API.status, from: endpoint, within: Self.answerTime).decoded()
+                let name = own.node
                 listed.insert(name)
+                // A former member is replaced as soon as the leader reaches it.
+                let isFormer = own.isReplaced || own.generation != status.generation && !status.members.contains { $0.name == name }
+                if isFormer, let peer = own.members.first(where: { $0.name == name })?.peer {
+                    var addition = MemberAddition(name: name, peer: peer)
+                    if status.members.contains(where: { $0.name == name }) { addition.rejoin = true }
+                    additions.append(addition)
+                    former.insert(name)
+                    continue
+                }
                 guard !status.members.contains(where: { $0.name == name }) else { continue }
                 warnings.append(
-                    "node \(name) was removed from the cluster; start it with an empty data directory, and run the command again")
+                    status.alerts.contains { $0.has(.recoveryWaits) }
+                        ? "node \(name) belongs to the old cluster; run the command again when the recovery no longer waits"
+                        : "node \(name) was removed from the cluster; start it with an empty data directory, and run the command again")
             } catch {
                 if error.isFromEmptyNode, let member {
                     var addition = MemberAddition(name: member.name, peer: member.peer)
@@ -48,10 +61,11 @@ extension ApplyPlan {
         }
         // A member may only have another address in the file. Those that do not answer go first.
         let others = isKnown ? status.members.filter { !listed.contains($0.name) } : []
-        planChanges(adding: additions, removing: others.filter { !$0.reachable } + others.filter(\.reachable))
+        planChanges(adding: additions, former: former, removing: others.filter { !$0.reachable } + others.filter(\.reachable))
     }
 
-    private mutating func planChanges(adding additions: [MemberAddition], removing others: [MemberStatus]) {
+    /// - Parameter former: the additions that have the log of a replaced cluster.
+    private mutating func planChanges(adding additions: [MemberAddition], former: Set<String>, removing others: [MemberStatus]) {
         var others = others[...]
         let client = client
         // Files of release 0.6.0 may name only some members, and are applied with --prune.
@@ -72,12 +86,17 @@ extension ApplyPlan {
         }
         for addition in additions {
             let change =
-                addition.rejoin == true
-                ? "it has lost its data, and will receive the cluster log again" : "add it, and wait until it has copied the cluster log"
+                former.contains(addition.name)
+                ? "its cluster was replaced; it moves its own part of the log to abandoned/ in its data directory, and joins again"
+                : addition.rejoin == true
+                    ? "it has lost its data, and will receive the cluster log again"
+                    : "add it, and wait until it has copied the cluster log"
             changesChannels = true
             add(["node \(addition.name): \(change)"]) { [client, report] () throws(ToolError) in
                 // The name is free when its former owner has been silent for some seconds.
-                try await client.requestWithRetries(API.addMember, addition, alsoAfter: addition.rejoin == true ? [.nameTaken] : [])
+                let temporary: [APIErrorCode] =
+                    (addition.rejoin == true ? [.nameTaken] : []) + (former.contains(addition.name) ? AdminClient.restartCodes : [])
+                try await client.requestWithRetries(API.addMember, addition, alsoAfter: temporary)
                 try await client.waitUntilVoting(addition.name, report: report)
             }
             if addition.rejoin != true { planNextRemoval(in: &self) }
@@ -87,6 +106,17 @@ extension ApplyPlan {
 }
 
 extension AdminClient {
+    /// The errors while a replaced node restarts, after the leader has admitted it.
+    fileprivate static let restartCodes: [APIErrorCode] = [.changeInProgress, .nodeUnreachable]
+
+    /// Adds a member. If it is a replaced node, waits for its restart.
+    package func add(_ addition: MemberAddition) async throws(ToolError) -> Reply<MembersAnswer> {
+        do throws(ToolError) { return try await request(API.addMember, addition) } catch {
+            guard error.has(.changeInProgress) else { throw error }
+            return try await requestWithRetries(API.addMember, addition, alsoAfter: Self.restartCodes)
+        }
+    }
+
     /// - Throws: if the member gets nothing for a minute.
     fileprivate func waitUntilVoting(_ name: String, report: (String) -> Void) async throws(ToolError) {
         var deadline = Deadline(after: .seconds(60), pollingEvery: .milliseconds(200))

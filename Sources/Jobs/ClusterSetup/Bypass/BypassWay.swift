@@ -37,6 +37,9 @@ struct BypassWay {
         }
         var log = GTIDSet()
         if let newest, let status = try? await client.request(API.status, from: newest.endpoint, within: maxWait).decoded() {
+            if status.isReplaced, let alert = status.removal {
+                throw ToolError(.failure, alert.message, hint: AlertAnswer.replacedBypassHint, apiCode: .bypassRefused)
+            }
             log = (try? GTIDSet(parsing: status.executedGTIDSet)) ?? log
         }
         guard let own = try OwnLogins(servers, known: newest?.answer, log: log, isForced: request.force == true, dialogue: dialogue) else {

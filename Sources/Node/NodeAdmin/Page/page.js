@@ -53,10 +53,11 @@ function render() {
   const isChanging = servers.length > 0 && primary.step !== "open";
   const attention = found.length ? `${plural(found.length, "problem needs", "problems need")} attention`
     : isInMaintenance ? "The cluster is in maintenance" : "All is well";
-  const state = !leader && found.some(({ code }) => code === "no_leader") ? "There is no leader"
+  const isReplaced = found.some(({ code }) => code === "cluster_replaced");
+  const state = isReplaced ? "A recovery has replaced this cluster" : !leader && found.some(({ code }) => code === "no_leader") ? "There is no leader"
     : isChanging ? "A primary change is in progress" : attention;
   fill("headline", joined(state, COMMITS[status.triage?.commits]));
-  fill("detail", joined(primary.server && `${primary.server} is the primary`, leader ? `${leader} is the leader` : "no leader",
+  fill("detail", joined(!isReplaced && primary.server && `${primary.server} is the primary`, leader ? `${leader} is the leader` : "no leader",
     `${answering} of ${plural(members.length, "node")} reachable`));
   Object.assign($("content"), { hidden: false, className: "" });
   fill("alerts", alertList(found, status));

@@ -9,6 +9,8 @@ function findings({ alerts, triage, members, upstream, replicas }) {
   const text = message => names.some(name => message.startsWith(name)) ? message : sentence(message);
   const causes = triage?.causes ?? [];
   const found = causes.map(({ messages, hint, code }) => ({ messages: messages.map(text), hint, code, level: code ? "bad" : "warn" }));
+  // Everything else that a replaced node knows is out of date.
+  if (alerts.some(({ code }) => code === "cluster_replaced")) return found;
   const add = (message, hint) => found.push({ messages: [message], hint, code: "", level: "warn" });
   const isKnown = start => alerts.some(alert => alert.code.startsWith(start));
   for (const member of members) {
@@ -150,7 +152,7 @@ function proxySection({ proxies }) {
   return [h("h2", {}, "Proxies"), table("Proxies", [["Name"], ["State"], ["Epoch", "number"]], rows), more];
 }
 
-function logSection({ members, node, executed_gtid_set: executed, purged_gtid_set: purged, commit_index: index, term }) {
+function logSection({ members, node, executed_gtid_set: executed, purged_gtid_set: purged, commit_index: index, term, generation }) {
   const { segments, retention } = seen;
   const rows = [];
   if (segments && retention) {
@@ -165,7 +167,7 @@ function logSection({ members, node, executed_gtid_set: executed, purged_gtid_se
       ["Oldest data", start ? ago(start) : "unknown"],
       ["Retention", limits.some(limit => limit) ? `at most ${limits.filter(limit => limit).join(" and ")}` : "unlimited"]);
   }
-  rows.push(["Position", `entry ${count(index)}, term ${count(term)}`],
+  rows.push(["Position", `entry ${count(index)}, term ${count(term)}${generation ? `, generation ${generation}` : ""}`],
     ["Executed", briefSet(executed)], ["Purged", briefSet(purged)]);
   const list = rows.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value)));
   return [h("h2", {}, "Cluster log"), h("dl", {}, list)];

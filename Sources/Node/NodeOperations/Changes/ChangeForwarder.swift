@@ -31,8 +31,11 @@ struct ChangeForwarder: LeaderBackend {
     /// - Returns: the leader's answer; nil if this node is the leader.
     /// - Throws: 503 if there is no leader, 504 if it does not answer in time, 413 if the change is too large to be passed on.
     func forward(_ change: ForwardedChange) async throws(AdminError) -> AdminAnswer? {
+        // With the code `no_leader`, clients ask the next node.
+        if let alert = observer.replacement {
+            throw AdminError(.serviceUnavailable, code: .noLeader, message: alert.message, hint: alert.hint)
+        }
         guard !observer.isRemoved() else {
-            // With this code, clients ask the next node.
             throw AdminError(
                 .serviceUnavailable, code: .noLeader, message: "\(identity.name) was removed from the cluster, and cannot make changes",
                 hint: "Send the change to a member.")

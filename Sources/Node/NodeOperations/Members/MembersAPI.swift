@@ -35,15 +35,16 @@ struct MembersAPI: MembersBackend {
         guard let address = HostPort(parsing: addition.peer, defaultPort: MemberAddition.defaultPort) else {
             throw .badRequest("peer is not a valid address", hint: "Specify it as host:7707.")
         }
-        let hello = try await ask(addition.name, at: address)
+        var hello = try await ask(addition.name, at: address)
         let rejoins = addition.rejoin == true && hello.name == addition.name
         if rejoins {
             let view = observer.clusterView()
-            try await changeMembership { membership, _ throws(AdminError) in
+            try await changeMembership { [hello] membership, _ throws(AdminError) in
                 try MemberChange.removingPredecessor(of: hello, at: "\(address)", from: membership, isReachable: view.isReachable)
             }
         }
-        try await changeMembership { membership, consensus throws(AdminError) in
+        if hello.clusterID != nil { hello = try await admitIfReplaced(addition.name, hello, at: address) }
+        try await changeMembership { [hello] membership, consensus throws(AdminError) in
             // A node that is refused for its log gives that log up. So its removal must be committed.
             if rejoins, hello.clusterID != nil, consensus.committed.snapshot.state.membership != membership {
                 throw AdminError(ProposalError.changeInProgress)
@@ -94,6 +95,41 @@ struct MembersAPI: MembersBackend {
             }
             try? await Task.sleep(for: .milliseconds(20))
         }
+    }
+
+    /// The node that has passed the request on waits for six seconds.
+    private static let restartTimeout: Duration = .seconds(2)
+
+    /// Lets a node of the cluster from before a recovery set its log aside, and waits until it has restarted.
+    ///
+    /// - Returns: the hello of the empty node; the same hello if the node is not a replaced one.
+    private func admitIfReplaced(_ name: String, _ hello: PeerHello, at address: HostPort) async throws(AdminError) -> PeerHello {
+        let state = committed.snapshot.state
+        let isMember = state.membership.members.contains { $0.name == hello.name && $0.incarnation == hello.incarnation }
+        guard state.settings.failover.recovery != nil, !isMember else { return hello }
+        // With `not_empty`, a node with --rejoin would give up its log, although its cluster still has authority.
+        guard !state.settings.failover.awaitsClaim else {
+            throw AdminError(
+                .conflict, code: .nodeRefused, message: "'\(name)' belongs to the old cluster, and the recovery has not replaced that yet",
+                hint: "kingbus-ctl status shows what the recovery waits for.")
+        }
+        // The node must not give up its log for a change that is refused afterwards.
+        var empty = hello
+        empty.clusterID = nil
+        try state.membership.checkGrowth(to: try MemberChange.adding(name, empty, at: "\(address)", to: state.membership))
+        let restarting = AdminError(
+            .conflict, code: .changeInProgress, message: "'\(name)' is setting the log of the replaced cluster aside",
+            hint: "Repeat the request in a moment.")
+        guard let answer = try? await peers.call(address, with: FormerMemberCall(state, admits: true)) else { throw restarting }
+        if let obstacle = answer.response?.obstacle {
+            throw AdminError(.conflict, code: .nodeRefused, message: "'\(name)' cannot be added: \(obstacle)", hint: "")
+        }
+        guard answer.response?.isReturning == true else { return answer.hello }
+        let end = ContinuousClock.now + Self.restartTimeout
+        while .now < end, (try? await Task.sleep(for: .milliseconds(100))) != nil {
+            if let restarted = try? await peers.probe(address, expecting: nil), restarted.clusterID == nil { return restarted }
+        }
+        throw restarting
     }
 
     /// Asks a node that is about to become a member for its identity.

@@ -17,6 +17,9 @@ extension ControlsAPI {
             throw .badRequest("\"reason\" must have at most \(Maintenance.maxReasonBytes) bytes")
         }
         guard committed.snapshot.state.settings.failover.primary != nil else { throw .noServers }
+        if let alert = replacement() {
+            throw AdminError(.conflict, code: .bypassRefused, message: alert.message, hint: AlertAnswer.replacedBypassHint)
+        }
         let author = TerminalText.escaped(ChangeOrigin.current?.author ?? "", upTo: HistoryEvent.maxWordBytes)
         do throws(BypassRefusal) {
             let plan = try await failover.bypass(isForced: request.force == true) { (run, plan) throws(BypassRefusal) in

@@ -15,6 +15,8 @@ struct ControlsAPI: ControlsBackend {
     let proposer: SettingsProposer
     /// The name of this node.
     let node: String
+    /// See ``ClusterObserver/replacement``.
+    let replacement: @Sendable () -> AlertAnswer?
 
     func failoverSettingsAnswer() -> FailoverSettingsAnswer { FailoverSettingsAnswer(committed.snapshot.state.settings.failover.policy) }
 

@@ -31,7 +31,7 @@ struct ServersAPI: ServersBackend {
         case leaving(String, ServerLeaving)
     }
 
-    func serversAnswer() -> ServersAnswer { observer.serverOverview().answer }
+    func serversAnswer() -> ServersAnswer { observer.serversAnswer() }
 
     /// The checks that need no answer of the server.
     func admission(of addition: ServerAddition) async throws(AdminError) -> ServerAdmission {

@@ -42,6 +42,7 @@ package final class MySQLService: Sendable {
     }
 
     private let isolation = Mutex(Isolation())
+    private let replaced: Atomic<Bool> = Atomic(false)
     private static let maxSentOn = 8
     private let source = Mutex<(@Sendable () -> SourceFacts?)?>(nil)
     private let clusterReplicas = Mutex<(all: @Sendable () -> [ReplicaFacts], onArrival: @Sendable () -> Void)?>(nil)
@@ -109,6 +110,15 @@ package final class MySQLService: Sendable {
     package func setIsolated(_ isIsolated: Bool) {
         // Tools make a new UUID for each connection, so their counts would stay forever.
         isolation.withLock { $0 = Isolation(isIsolated: isIsolated, counts: isIsolated ? $0.counts : [:]) }
+    }
+
+    /// Whether a recovery has replaced this node's cluster.
+    var isReplaced: Bool { replaced.load(ordering: .acquiring) }
+
+    /// Ends all dumps, and refuses new ones. The log of a replaced cluster may end with transactions that the new one has abandoned.
+    package func endDumpsForGood() {
+        replaced.store(true, ordering: .releasing)
+        _ = registry.close(where: \.isDumping)
     }
 
     /// Whether a replica should ask another node: this one is isolated, and has nothing that the replica lacks.

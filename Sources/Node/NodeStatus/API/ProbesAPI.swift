@@ -25,6 +25,7 @@ package struct ProbesAPI: ProbesBackend {
     package func reasonNotReady() -> String? {
         let state = consensus.committed.snapshot.state
         let ownID = memberID(observer.identity)
+        if let replacement = observer.replacement { return replacement.message }
         if observer.isRemoved() { return "this node is not a member of the cluster: it was removed" }
         guard consensus.hasLeader else {
             if let old = observer.clusterView().oldReleases.first { return old.message }

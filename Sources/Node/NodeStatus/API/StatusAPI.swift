@@ -47,7 +47,8 @@ package struct StatusAPI: StatusBackend {
                     + "to enable them, run kingbus-ctl servers add, or kingbus-ctl upstream acknowledge on")
         }
         let servers = observer.serverOverview(view)
-        answer.warnings = (warnings + servers.readerWarnings).nonEmpty
+        answer.warnings = observer.replacement == nil ? (warnings + servers.readerWarnings).nonEmpty : nil
+        answer.generation = failover.generation == .first ? nil : "\(failover.generation)"
         answer.clusterName = state.settings.name.nonEmpty
         answer.goneReplicas = sampler.goneReplicas(view, state)
         answer.archive = observer.archiveOverview(view)?.answer

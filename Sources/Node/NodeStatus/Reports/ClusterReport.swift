@@ -12,7 +12,7 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     /// The maximum size of an encoded report.
     static let maxBytes = 256 << 10
 
-    var name: String
+    package var name: String
     /// Identifies the node's data directory.
     var incarnation: UInt64
     var version: String
@@ -68,6 +68,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     /// The node's rows of SHOW REPLICAS.
     var registered: [ReplicaFacts] = []
     package var proxies: [KnownProxies.Contact] = []
+    /// The generation that has replaced the node's cluster; nil if there is none.
+    package var replacedBy: String?
 
     /// Whether the node cannot poll a registered server, because its secret file lacks the secret that decrypts the server's password.
     func cannotPoll(_ server: String) -> Bool { secret.isWrong && failover.quietSeconds[server] == nil }

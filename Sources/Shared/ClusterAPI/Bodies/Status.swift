@@ -13,6 +13,8 @@ package struct StatusAnswer: APIObject {
     package var clusterID: String?
     @Field("The cluster's name. Absent if it has none.", .occasional)
     package var clusterName: String?
+    @Field("The generation that this node's cluster has claimed after its last recovery. Absent if there is none.", .occasional)
+    package var generation: String?
     @Field("The name of this node, which handled the request.")
     package var node: String
     @Field("The name of the leader. Null if none is known.")
@@ -124,6 +126,9 @@ package struct AlertAnswer: APIObject {
     package static let bypassCommand: String = "kingbus-ctl bypass"
     /// Ends the hint of each alert that says why the commits of a registered primary wait.
     package static let bypassHint: String = "If commits must go on now, run \(bypassCommand)."
+    /// The hint if `bypass` finds only replaced nodes.
+    package static let replacedBypassHint: String =
+        "Its primary must not confirm commits. For a bypass of the new cluster, stop the replaced nodes, or leave them out of --admin."
     /// Begins the hint of an alert whose cause has an alert of its own.
     package static let otherAlertsHint: String = "The other alerts say how to correct that."
 

@@ -55,6 +55,13 @@ struct CauseTable {
                 explains: waiting + (hasMajority ? [] : [.memberUnreachable]) + [
                     .noPrimary, .noCandidate, .serverReplication, .serverBehind, .serverReturning, .flowControl, .archiveBehind,
                 ], stopsUpstream: true, needsBypass: true),
+            // Until its claim, a recovered cluster reads from no server and changes none.
+            Row(
+                matches: { $0.has(.recoveryWaits) },
+                explains: waiting + Self.lostLink + [
+                    .noPrimary, .primaryGone, .primaryClosed, .noCandidate, .serverReplication, .serverBehind, .serverReturning,
+                    .archiveBehind,
+                ], stopsUpstream: true),
             // A primary that lets nobody in looks as if it were gone. Only the alert about a stalled login has the way out.
             Row(matches: { $0.has(.upstreamSilent, .stalledLogin) && !isChanging && !isReading }),
             Row(matches: { $0.has(.primaryGone) }, explains: Self.lostLink, stopsUpstream: true),

@@ -5,8 +5,11 @@ extension StatusAnswer {
     /// If it counted as a problem, a script that checks the status at that moment would report a failure that does not exist.
     package var isTakingOver: Bool { upstream.state == .connecting && alerts.isEmpty }
 
-    /// The alert of a node that was removed from its cluster; nil for a member.
-    package var removal: AlertAnswer? { alerts.first { $0.has(.memberRemoved) } }
+    /// The alert of a node that was removed from its cluster, or whose cluster was replaced; nil for a member.
+    package var removal: AlertAnswer? { alerts.first { $0.has(anyOf: [.memberRemoved, .clusterReplaced]) } }
+
+    /// Whether a recovery has replaced the cluster of the node.
+    package var isReplaced: Bool { alerts.contains { $0.has(.clusterReplaced) } }
 
     /// Whether an alert says why the upstream does not run.
     package var hasUpstreamFailure: Bool { upstream.state != .running && alerts.contains { $0.code.hasPrefix("upstream_") } }
@@ -14,7 +17,7 @@ extension StatusAnswer {
     /// Everything that needs attention; empty if the cluster is healthy. The code is empty if the node
     /// has no alert for it.
     package var complaints: [AlertAnswer] {
-        // A removed node does not know the state of the cluster.
+        // Such a node does not know the state of the cluster.
         if let removal { return [removal] }
         var first = alerts.filter { $0.has(.noLeader) }
         if !hasLeader, first.isEmpty { first.append(AlertAnswer(code: .noLeader, message: "there is no leader", hint: "")) }

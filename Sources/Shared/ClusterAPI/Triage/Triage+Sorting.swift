@@ -32,6 +32,8 @@ extension Triage {
     private static func commits(_ table: CauseTable) -> Commits? {
         let (status, has) = (table.status, table.has)
         guard !table.servers.isEmpty, status.removal == nil else { return nil }
+        // The old cluster may still confirm commits.
+        if has([.recoveryWaits]) { return .unknown }
         if !status.hasLeader {
             // This node may be the only one that is cut off, and another server may be the primary by now.
             if has(CauseTable.stalls), !has([.serverWritable]) { return .stopped }

@@ -27,4 +27,7 @@ package struct RecoveredLog: Sendable {
     package var formerMembers: [Member] = []
     /// Nil if the node has never met a higher generation. See ``Replacement/applies(to:)``.
     package var replacement: Replacement?
+
+    /// Whether the node has given up the log of a replaced cluster, and waits for that of the new one.
+    package var isReturning: Bool { state == nil && replacement?.stage == .returning }
 }
