@@ -97,6 +97,7 @@ import Testing
         ("server_login:db1", .running, ["server_login"], .unknown),
         ("primary_closed:db1 server_suspect:db1", .running, ["primary_closed", "server_suspect"], .stopped),
         ("server_suspect:db1 primary_stuck:db1", .running, ["primary_stuck", "server_suspect"], .stopped),
+        ("recovery_waits:cluster primary_gone:db1 server_behind:db2", .stopped, ["recovery_waits"], .unknown),
         ("server_leaving:db1", .running, ["server_leaving"], .unknown),
         ("upstream_purged:upstream bypass:db1 primary_stuck:db1", .blocked, ["primary_stuck", "upstream_purged", "bypass"], .stopped),
         (

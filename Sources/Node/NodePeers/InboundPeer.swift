@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOSSL
 import Networking
+import NodeConsensus
 import Raft
 
 /// A connection that another node has opened. This node only reads from it, and answers.

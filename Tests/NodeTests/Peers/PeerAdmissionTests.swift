@@ -84,14 +84,15 @@ import Testing
         var local = Peers.Local(
             name: "n1", incarnation: 1, clusterID: Self.cluster, initialCluster: "", peer: "", mysql: "", admin: "kb1:8707", segmentSize: 1)
         local.formerMembers = [Self.notMine, PeerIdentity(name: "n2", incarnation: 2)]
-        func refusal(_ incarnation: UInt64) -> PeerError? {
+        func refusal(_ incarnation: UInt64, awaitsClaim: Bool = false) -> PeerError? {
             let hello = PeerHello(
                 clusterID: Self.cluster, name: "n2", incarnation: incarnation, expected: Self.notMine, initialCluster: "", peer: "n2:7707",
                 mysql: "", admin: "", segmentSize: 1)
-            guard case .refused(let error) = PeerAdmission(local: local, members: []).check(hello) else { return nil }
+            let admission = PeerAdmission(local: local, members: [], awaitsClaim: awaitsClaim)
+            guard case .refused(let error) = admission.check(hello) else { return nil }
             return error
         }
-        #expect(refusal(2)?.code == .olderCopy)
+        #expect(refusal(2)?.code == .olderCopy && refusal(2, awaitsClaim: true)?.code == .wait)
         #expect(
             refusal(2)?.message.hasSuffix("start it with --join and the URL of n1's admin port, http://kb1:8707 or https://kb1:8707")
                 == true)
