@@ -231,7 +231,8 @@ let package = Package(
             ["Archive", "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal"]),
         // kingbus-ctl proxy: follows the nodes, and forwards the application's connections.
         module(
-            "Proxy", in: "Sources/Jobs", ["ClusterAPI", "Common", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix]),
+            "Proxy", in: "Sources/Jobs",
+            ["ClusterAPI", "Common", "LogFormat", "MySQLClient", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix]),
 
         // MARK: - Programs
 
@@ -323,7 +324,7 @@ let package = Package(
                 nioHTTP1,
             ]),
         // The proxy's decisions, and its connections with scripted servers.
-        tests("ProxyTests", ["ClusterAPI", "Common", "MySQLWire", "Proxy", "TestSupport", nioCore, nioPosix]),
+        tests("ProxyTests", ["ClusterAPI", "Common", "LogFormat", "MySQLClient", "MySQLWire", "Proxy", "TestSupport", nioCore, nioPosix]),
         // binlog-inspect, with small files.
         tests(
             "InspectTests",

@@ -14,6 +14,8 @@ struct AdminRequest: Sendable {
     var body = ByteBuffer()
     /// Whether its token allows changes.
     var mayChange = true
+    /// Empty unless the method is GET.
+    var headers = HTTPFields()
 
     /// A parameter that the path's template has.
     subscript(parameter: String) -> String { parameters[parameter] ?? "" }

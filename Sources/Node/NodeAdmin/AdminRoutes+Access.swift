@@ -6,6 +6,7 @@ package protocol AccessBackend: Sendable {
     func comparePassword(_ question: PasswordQuestion) async throws(AdminError) -> PasswordAnswer
     func changeServerPassword(_ change: ServerPasswordChange) async throws(AdminError) -> RotationAnswer
     func changeReplicaPassword() async throws(AdminError) -> RotationAnswer
+    func setProxyAccount(_ change: ProxyAccountChange) async throws(AdminError) -> ProxyAccountAnswer
 }
 
 extension AdminRoutes {
@@ -22,6 +23,9 @@ extension AdminRoutes {
             .change(
                 API.changeReplicaPassword, "Rotates the password with which the registered servers log in to the nodes.",
                 node.changeReplicaPassword),
+            .change(
+                API.setProxyAccount, "Creates the MySQL account with which proxies poll the servers, or sets its current password.",
+                body: node.setProxyAccount),
         ]
     }
 }

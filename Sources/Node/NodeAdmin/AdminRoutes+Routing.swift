@@ -1,4 +1,5 @@
 import ClusterAPI
+import HTTPTypes
 
 /// What `kingbus-ctl proxy` follows.
 package protocol RoutingBackend: Sendable {
@@ -22,7 +23,11 @@ extension AdminRoutes {
                 .init(
                     name: "refusals", summary: "The servers that send the proxy an error instead of a greeting, as in db2:1129,db3:1040."),
             ]
-        ) { (request) async throws(AdminError) in await node.routingAnswer(to: try RoutingQuery(request.query)) }
+        ) { (request) async throws(AdminError) in
+            var query = try RoutingQuery(request.query)
+            query.generation = HTTPField.Name(RoutingQuery.generationHeader).flatMap { request.headers[$0] }
+            return await node.routingAnswer(to: query)
+        }
     }
 }
 

@@ -12,6 +12,9 @@ extension Failover {
         }
     }
 
+    /// Whether a server's last response, however old, shows that it accepts writes.
+    package func wasWritable(_ name: String) -> Bool { monitor.lastResponses[name]?.facts.isReadOnly == false }
+
     /// Whether a server had reached `max_connections` at its last poll.
     package func isFull(_ name: String) -> Bool { healthCheck(of: name).response?.facts.hasFreeConnection == false }
 

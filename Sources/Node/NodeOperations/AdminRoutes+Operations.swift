@@ -32,8 +32,8 @@ extension AdminRoutes {
                 sealer: sealer, consensus: consensus, upstream: upstream, observer: observer, proposer: proposer, logger: logger),
             servers: servers,
             errant: ErrantAPI(committed: committed, failover: failover, observer: observer, proposer: proposer, logger: logger),
-            balancers: BalancersAPI(failover: failover, observer: observer),
-            failover: FailoverAPI(committed: committed, failover: failover, observer: observer, proposer: proposer),
+            balancers: BalancersAPI(consensus: consensus, failover: failover, observer: observer),
+            failover: FailoverAPI(consensus: consensus, failover: failover, observer: observer, proposer: proposer),
             retention: RetentionAPI(committed: committed, observer: observer, proposer: proposer, purger: purger),
             consumers: ConsumersAPI(committed: committed, observer: observer, proposer: proposer),
             users: UsersAPI(
@@ -45,7 +45,7 @@ extension AdminRoutes {
             controls: ControlsAPI(committed: committed, failover: failover, proposer: proposer, node: identity.name),
             metrics: metrics,
             probes: probes, cluster: NameAPI(committed: committed, proposer: proposer), handover: servers,
-            routing: RoutingAPI(consensus: consensus, failover: failover, observer: observer),
+            routing: RoutingAPI(consensus: consensus, failover: failover, observer: observer, sealer: sealer),
             access: AccessAPI(
                 sealer: sealer, committed: committed, upstream: upstream, failover: failover, observer: observer, proposer: proposer))
     }

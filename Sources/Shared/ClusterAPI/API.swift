@@ -85,6 +85,7 @@ package enum API {
 
     package static let primary: Route<NoParameters, PrimaryAnswer> = .init(.get, "/v1/primary")
     package static let routing: Route<NoParameters, RoutingAnswer> = .init(.get, "/v1/routing")
+    package static let setProxyAccount: Route<ProxyAccountChange, ProxyAccountAnswer> = .init(.put, "/v1/routing/account")
     package static let changePrimary: Route<FailoverRequest, FailoverAnswer> = .init(.post, "/v1/failover")
     package static let setFailover: Route<FailoverChange, ServersAnswer> = .init(.put, "/v1/failover")
     package static let failoverSettings: Route<NoParameters, FailoverSettingsAnswer> = .init(.get, "/v1/failover/settings")
@@ -130,5 +131,6 @@ package enum API {
             .adding("proxy", sender?.name).adding("run", sender?.run.description).adding("sequence", sender?.sequence.description)
             .adding("stopping", sender?.isStopping == true ? "true" : nil).adding("drained", query.drained?.description)
             .adding("refusals", sender?.refusals?.map { "\($0.key):\($0.value)" }.sorted().joined(separator: ","))
+            .adding(header: RoutingQuery.generationHeader, query.generation)
     }
 }

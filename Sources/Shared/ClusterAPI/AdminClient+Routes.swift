@@ -52,7 +52,7 @@ extension AdminClient {
     ) async throws(ToolError) -> Reply<Value> {
         assert(route.method == .get)
         guard let time else { return Reply(raw: try await get(route.path, from: endpoint)) }
-        return Reply(raw: try await get(route.path, from: endpoint, within: time, isRetried: isRetried))
+        return Reply(raw: try await get(route.path, from: endpoint, within: time, isRetried: isRetried, headers: route.headers))
     }
 
     /// Reads from the nodes in turn, until an answer is good enough.

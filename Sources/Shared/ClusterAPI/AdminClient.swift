@@ -179,9 +179,9 @@ package struct AdminClient: Sendable {
     ///   - time: the longest time to wait for the answer, if it is shorter than usual.
     ///   - isRetried: whether to ask the node even if it was silent a moment ago.
     func get(
-        _ path: String, from endpoint: String, within time: Duration, isRetried: Bool = false
+        _ path: String, from endpoint: String, within time: Duration, isRetried: Bool = false, headers: [String: String] = [:]
     ) async throws(ToolError) -> Answer {
-        try await send(.GET, path, nil, to: endpoint, within: min(TimeAmount(time), requestTimeout), isRetried: isRetried)
+        try await send(.GET, path, nil, to: endpoint, within: min(TimeAmount(time), requestTimeout), isRetried: isRetried, headers: headers)
     }
 
     // Every change is idempotent or names the version that it replaces. So if one node fails, the client can send the change to another.
@@ -331,13 +331,14 @@ package struct AdminClient: Sendable {
     /// - Parameter isNoted: whether the outcome counts for the order in which later requests try the addresses.
     private func send(
         _ method: HTTPMethod, _ path: String, _ body: [UInt8]?, to endpoint: String, within time: TimeAmount? = nil,
-        isRetried: Bool = false, isNoted: Bool = true
+        isRetried: Bool = false, isNoted: Bool = true, headers: [String: String] = [:]
     ) async throws(ToolError) -> Answer {
         let (start, time) = (ContinuousClock.now, time ?? requestTimeout)
         if !isRetried, let error = known.addresses.withLock({ $0.silence(of: endpoint, at: start) }) { throw error }
         var request = HTTPClientRequest(url: endpoint + path)
         request.method = method
         request.headers.add(name: "Accept", value: "application/json")
+        for (name, value) in headers { request.headers.add(name: name, value: value) }
         // For the node's audit trail.
         request.headers.add(name: "From", value: Self.person)
         if let cluster = known.cluster.withLock({ $0?.wanted }) { request.headers.add(name: Self.clusterHeader, value: cluster) }

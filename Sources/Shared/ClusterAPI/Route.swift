@@ -10,16 +10,25 @@ package struct Route<Body: RequestParameters, Value>: Sendable {
     package let method: RouteMethod
     /// Percent-encoded, and with the query if there is one.
     package let path: String
+    /// Sent only by a request to one node with a time limit.
+    let headers: [String: String]
 
-    init(_ method: RouteMethod, _ path: String) {
+    init(_ method: RouteMethod, _ path: String, headers: [String: String] = [:]) {
         self.method = method
         self.path = path
+        self.headers = headers
     }
 
     /// The route with one more query parameter, unless its value is nil.
     func adding(_ name: String, _ value: String?) -> Route {
         guard let value else { return self }
-        return Route(method, "\(path)\(path.contains("?") ? "&" : "?")\(name)=\(PercentCoding.encoded(value))")
+        return Route(method, "\(path)\(path.contains("?") ? "&" : "?")\(name)=\(PercentCoding.encoded(value))", headers: headers)
+    }
+
+    /// The route with one more header, unless its value is nil.
+    func adding(header name: String, _ value: String?) -> Route {
+        guard let value else { return self }
+        return Route(method, path, headers: headers.merging([name: PercentCoding.encoded(value)]) { $1 })
     }
 }
 

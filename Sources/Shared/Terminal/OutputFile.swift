@@ -17,7 +17,8 @@ package struct OutputFile: ~Copyable {
     /// - Parameters:
     ///   - path: An ordinary file. If it exists, it is replaced by ``finish()``. Nil for stdout.
     ///   - mode: Its permissions, without those that the umask removes; see ``mode(replacing:inputs:)``.
-    package init(path: String?, mode: mode_t = 0o666) throws(ToolError) {
+    ///   - catchesSignals: Whether a signal deletes the incomplete file, and ends the process. False keeps a service's own handlers.
+    package init(path: String?, mode: mode_t = 0o666, catchesSignals: Bool = true) throws(ToolError) {
         self.path = path
         // In the same folder, so that it can be renamed, and with a name that no other process uses. The process id may be the same in another
         // container, or after a crash that has left the file.
@@ -26,7 +27,7 @@ package struct OutputFile: ~Copyable {
             descriptor = STDOUT_FILENO
             return
         }
-        UnfinishedFile.remember(temporaryPath)
+        if catchesSignals { UnfinishedFile.remember(temporaryPath) }
         descriptor = open(temporaryPath, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)
         guard descriptor >= 0 else {
             let error = Self.systemError("cannot be created", path)

@@ -10,6 +10,8 @@ struct PrimaryNews {
 
     private let endpoints: [String]
     private var printed = Line(epoch: 0)
+    /// The cluster of that line; nil if its node is of release 0.8.0.
+    private var cluster: String?
     /// The last answer of each node.
     private var answers: [String: Line] = [:]
 
@@ -24,10 +26,12 @@ struct PrimaryNews {
         let before = answers.updateValue(line, forKey: endpoint)
         guard line.server != nil, line != printed else { return false }
         let hasMoved = line.epoch == printed.epoch && before == printed
-        // The epoch of a restored cluster is lower.
-        let isUnanimous = hasLeader && endpoints.allSatisfy { answers[$0] == line }
+        // A new cluster on the same addresses has a lower epoch. So has the cluster from before a recovery, which must not return.
+        let isOther = cluster != nil && primary.cluster != nil && primary.cluster != cluster
+        let mayGoBack = isOther || printed.epoch <= PrimaryAnswer.maxEpochWithoutRecovery
+        let isUnanimous = mayGoBack && hasLeader && endpoints.allSatisfy { answers[$0] == line }
         guard line.epoch > printed.epoch || hasMoved || isUnanimous else { return false }
-        printed = line
+        (printed, cluster) = (line, primary.cluster)
         return true
     }
 }

@@ -15,7 +15,8 @@ struct ProxyCommand: CtlCommand {
             Run the proxy on each application host. It forwards TCP traffic unchanged, so TLS and authentication stay between the client \
             and MySQL. In a switchover, it pauses write connections before the primary becomes read-only. When Kingbus stops acknowledging \
             a primary, the proxy closes the connections to it, and new connections wait for the next primary. If no node responds, the \
-            proxy keeps using the last known primary. The read token is sufficient.
+            proxy keeps using the last known primary, until the MySQL servers prove that it was replaced. The read token is \
+            sufficient.
 
             EXAMPLES
               sudo kingbus-node install client.bundle

@@ -10,6 +10,7 @@ extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, Failove
     func comparePassword(_ question: PasswordQuestion) -> PasswordAnswer { PasswordAnswer(age: .new) }
     func changeServerPassword(_ change: ServerPasswordChange) -> RotationAnswer { RotationAnswer(accounts: [], behind: []) }
     func changeReplicaPassword() -> RotationAnswer { RotationAnswer(accounts: [], behind: []) }
+    func setProxyAccount(_ change: ProxyAccountChange) -> ProxyAccountAnswer { ProxyAccountAnswer() }
     func prepareServer(_ name: String, _ preparation: ServerPreparation) -> HandoverAnswer { HandoverAnswer() }
     func giveBack(_ name: String, _ leaving: ServerLeaving) -> HandoverAnswer { HandoverAnswer() }
     func serversAnswer() -> ServersAnswer { AdminSamples.servers }

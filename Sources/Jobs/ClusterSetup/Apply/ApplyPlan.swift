@@ -59,6 +59,7 @@ struct ApplyPlan {
         planChannels(servers)
         planFailover(servers)
         planTLS(servers)
+        try await planProxyAccount(servers)
     }
 
     mutating func add(_ changes: [String], _ perform: @escaping () async throws(ToolError) -> Void) {

@@ -151,6 +151,10 @@ package struct RotateJob: PlannedJob {
             changed.append(.replicas)
             behind += late.filter { !behind.contains($0) }
             lines.append("the replicas have a new password" + (late.isEmpty ? "" : "; Kingbus sets it on \(Wording.list(late)) later"))
+            // The password of the proxies' account is derived from that one.
+            var request = ProxyAccountChange()
+            request.onlyExisting = true
+            if let warning = try await client.setProxyAccount(request).warning { dialogue.warn(warning) }
         }
         try dialogue.print(result: JSONResult(changed: changed.map(\.rawValue), behind: behind)) { lines.map { $0 + "\n" }.joined() }
         return isDone

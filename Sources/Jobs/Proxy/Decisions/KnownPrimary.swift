@@ -1,7 +1,12 @@
 import ClusterAPI
+import LogFormat
 
-/// The part of a proxy's knowledge that lasts through an outage of all nodes, and through its own restart.
+/// The primary, as the nodes have last reported it.
 struct KnownPrimary: Codable, Hashable, Sendable {
+    /// The cluster's UUID; nil if only a node or a state file of release 0.8.0 or older has reported this.
+    var cluster: String?
+    /// That of the cluster which has reported this; nil if it was never recovered.
+    var generation: KnownGeneration?
     var epoch: UInt64
     /// The entry of the log at which a node has first reported this. It orders the steps of one epoch.
     var index: UInt64
@@ -16,6 +21,8 @@ struct KnownPrimary: Codable, Hashable, Sendable {
     init(_ answer: RoutingAnswer, after last: KnownPrimary?) {
         let primary = answer.primary
         (epoch, index, isRegistered) = (primary.epoch, answer.index, primary.step != .none)
+        (cluster, generation) = (primary.cluster ?? last?.cluster, answer.generation.flatMap(KnownGeneration.init(token:)))
+        let last = last?.generation?.value == generation?.value ? last : nil
         server = primary.server.flatMap { name in primary.address.map { Destination(name: name, address: $0) } }
         // A higher epoch shows that the last known server was replaced before `leave`. Below feature level 7, the nodes report the epoch 0.
         if !isRegistered, epoch == 0 || epoch == last?.epoch { server = last?.server }
@@ -26,9 +33,14 @@ struct KnownPrimary: Codable, Hashable, Sendable {
     }
 
     /// Whether both send clients the same way, although they are from different entries of the log.
-    func agrees(with other: KnownPrimary) -> Bool { (epoch, server, isRegistered) == (other.epoch, other.server, other.isRegistered) }
+    func agrees(with other: KnownPrimary) -> Bool {
+        (order, epoch, server, isRegistered) == (other.order, other.epoch, other.server, other.isRegistered)
+    }
 
-    func isNewer(than other: KnownPrimary) -> Bool { (epoch, index) > (other.epoch, other.index) }
+    func isNewer(than other: KnownPrimary) -> Bool { (order, epoch, index) > (other.order, other.epoch, other.index) }
+
+    /// The generation, for comparisons.
+    var order: Generation { generation?.value ?? .first }
 
     /// For the log.
     var summary: String {

@@ -1,25 +1,28 @@
 import ClusterAPI
 import Common
+import MySQLClient
 import NIOCore
 import NIOPosix
 import Synchronization
 import Terminal
 
 /// Keeps a waiting request at every node, and gives the switchboard new directions after each answer. A node that is silent or cut off does not
-/// know of a change, so no single one is enough.
+/// know of a change, so no single one is enough. While no node has a leader, it polls the servers, too.
 final class ClusterFollower: Sendable {
     typealias Log = @Sendable (LogLevel, String) -> Void
 
     private struct State {
         var knowledge: ClusterKnowledge
         var sender: RoutingQuery.Sender
-        /// The primary in the last line of the log.
-        var logged: KnownPrimary?
+        /// The last line of the log about the primary.
+        var logged: String?
         var isDraining = false
         /// The nodes whose last answer was that the token is wrong.
         var refusing: Set<String> = []
         /// The nodes that have a waiting request.
         var followed: Set<String> = []
+        /// The names of the servers that a task polls.
+        var polled: Set<String> = []
     }
 
     private static let requestTimeout = RoutingAnswer.maxWait + .seconds(3)
@@ -27,6 +30,8 @@ final class ClusterFollower: Sendable {
     private static let minInterval = Duration.milliseconds(250)
     /// The longest time for which the first clients wait for a silent node.
     private static let startTimeout = Duration.seconds(2)
+    /// The same, if the proxy has a state file and a node has a leader. The cluster may have been recovered while the proxy was down.
+    private static let restartTimeout = Duration.milliseconds(500)
     private static let farewellTimeout = Duration.seconds(1)
 
     private let client: AdminClient
@@ -34,7 +39,7 @@ final class ClusterFollower: Sendable {
     private let statePath: String
     private let log: Log
     private let state: Mutex<State>
-    private let unsaved = AsyncStream.makeStream(of: KnownPrimary.self, bufferingPolicy: .bufferingNewest(1))
+    private let unsaved = AsyncStream.makeStream(of: ProxyState.self, bufferingPolicy: .bufferingNewest(1))
 
     /// - Parameter name: see ``RoutingQuery/Sender/name``.
     init(
@@ -43,7 +48,7 @@ final class ClusterFollower: Sendable {
     ) {
         (self.client, self.switchboard, self.log, self.statePath) = (client, switchboard, log, statePath)
         let file = StateFile(path: statePath, endpoints: client.endpoints)
-        var saved: KnownPrimary?
+        var saved: ProxyState?
         do throws(ToolError) { saved = try file.read() } catch { log(.warning, "ignoring the state file: \(error.message)") }
         state = Mutex(
             State(
@@ -58,16 +63,18 @@ final class ClusterFollower: Sendable {
         await withTaskGroup(of: ToolError?.self) { group in
             for endpoint in takeNewEndpoints() { group.addTask { await self.follow(endpoint) } }
             group.addTask {
-                await self.followNewNodes()
+                await self.startNewTasks()
                 return nil
             }
             group.addTask {
-                try? await Task.sleep(for: Self.startTimeout)
+                try? await Task.sleep(for: Self.restartTimeout)
+                if !Task.isCancelled { self.update { $0.knowledge.endStartIfLed() } }
+                try? await Task.sleep(for: Self.startTimeout - Self.restartTimeout)
                 if !Task.isCancelled { self.update { $0.knowledge.endStart() } }
                 return nil
             }
             group.addTask {
-                for await primary in self.unsaved.stream { await self.save(primary) }
+                for await state in self.unsaved.stream { await self.save(state) }
                 return nil
             }
             defer { group.cancelAll() }
@@ -90,10 +97,16 @@ final class ClusterFollower: Sendable {
         }
     }
 
-    private func followNewNodes() async {
+    /// Follows the nodes that are added, and polls the servers when that becomes necessary.
+    private func startNewTasks() async {
         await withDiscardingTaskGroup { group in
             while (try? await Task.sleep(for: .seconds(1))) != nil {
                 for endpoint in takeNewEndpoints() { group.addTask { _ = await self.follow(endpoint) } }
+                let (wasPolling, names) = state.withLock { state in
+                    (!state.polled.isEmpty, state.knowledge.serversToPoll(at: .now()).map(\.name).filter { state.polled.insert($0).inserted })
+                }
+                if !wasPolling, !names.isEmpty { log(.warning, "no node with a leader responds, so this proxy polls the MySQL servers") }
+                for name in names { group.addTask { await self.poll(name) } }
             }
         }
     }
@@ -107,7 +120,7 @@ final class ClusterFollower: Sendable {
             update { state in
                 state.knowledge.setEndpoints(endpoints, at: .now())
                 // The file counts only for the nodes that it names.
-                if let primary = state.knowledge.primary { unsaved.continuation.yield(primary) }
+                if state.knowledge.primary != nil { unsaved.continuation.yield(state.knowledge.state) }
             }
         }
         return state.withLock { state in Set(endpoints.filter { state.followed.insert($0).inserted }) }
@@ -122,10 +135,14 @@ final class ClusterFollower: Sendable {
             do throws(ToolError) {
                 let reply = try await client.request(API.routing(query), from: endpoint, within: Self.requestTimeout, isRetried: true)
                 let answer = try reply.decoded()
+                var ignored: String?
                 update { state in
+                    let before = state.knowledge.failure(of: endpoint)
                     state.refusing.remove(endpoint)
                     state.knowledge.take(answer, to: query, from: endpoint, hasLeader: reply.hasLeader, at: .now())
+                    if state.knowledge.failure(of: endpoint) != before { ignored = state.knowledge.failure(of: endpoint) }
                 }
+                if let ignored { log(.warning, "ignoring \(ignored)") }
                 if answer.drain ?? 0 != 0, answer.drain != drained { await switchboard.waitUntilSettled(within: .seconds(1)) }
                 (tag, drained) = (answer.tag, answer.drain)
             } catch {
@@ -138,6 +155,33 @@ final class ClusterFollower: Sendable {
         return nil
     }
 
+    /// Polls a server for as long as the knowledge asks for that.
+    private func poll(_ name: String) async {
+        defer { state.withLock { _ = $0.polled.remove(name) } }
+        var (pause, hasFailed) = (ServerPoll.interval, false)
+        while let poll = nextPoll(of: name), let result = await poll.run() {
+            update { $0.knowledge.record((try? result.get()) ?? .unknown, of: poll.server, at: .now()) }
+            switch result {
+            case .success: (pause, hasFailed) = (ServerPoll.interval, false)
+            case .failure(let error):
+                pause = ServerPoll.pause(after: error, last: pause)
+                let hint = error.code == .refused(.accessDenied) ? "; kingbus-ctl apply creates that account" : ""
+                if !exchange(&hasFailed, with: true) { log(.warning, "failed to poll \(name): \(error.reason)\(hint)") }
+            }
+            guard (try? await Task.sleep(for: pause)) != nil else { return }
+        }
+    }
+
+    private func nextPoll(of name: String) -> ServerPoll? {
+        state.withLock { state in
+            let known = state.knowledge
+            guard let server = known.serversToPoll(at: .now()).first(where: { $0.name == name }), let password = known.state.password else {
+                return nil
+            }
+            return ServerPoll(server: server, password: password, cluster: known.primary?.cluster)
+        }
+    }
+
     private func nextQuery(after tag: String?, drained: UInt64?) -> RoutingQuery {
         let refusals = switchboard.refusals.sorted { $0.key < $1.key }.prefix(RoutingQuery.Sender.maxRefusals).map { ($0.key, $0.value) }
         return state.withLock { state in
@@ -145,7 +189,7 @@ final class ClusterFollower: Sendable {
             state.sender.refusals = refusals.isEmpty ? nil : Dictionary(uniqueKeysWithValues: refusals)
             let primary = state.knowledge.primary
             var query = RoutingQuery(after: tag, epoch: primary?.epoch ?? 0, index: primary?.index ?? 0, sender: state.sender)
-            query.drained = drained
+            (query.drained, query.generation) = (drained, state.knowledge.state.generation?.token)
             return query
         }
     }
@@ -165,24 +209,26 @@ final class ClusterFollower: Sendable {
     /// Changes the knowledge. The connections get the result first: neither the log nor the disk may delay them.
     private func update(_ change: (inout State) -> Void) {
         var beginsDrain = false
-        let news = state.withLock { state -> KnownPrimary? in
-            let before = state.knowledge.primary
+        let news = state.withLock { state -> String? in
+            let before = state.knowledge.state
             change(&state)
             let directions = state.knowledge.directions(at: .now())
             switchboard.follow(directions)
             beginsDrain = !exchange(&state.isDraining, with: directions.isDraining) && directions.isDraining
-            guard let primary = state.knowledge.primary else { return nil }
-            if primary != before { unsaved.continuation.yield(primary) }
-            return exchange(&state.logged, with: primary) == primary ? nil : primary
+            if state.knowledge.state != before { unsaved.continuation.yield(state.knowledge.state) }
+            let summary = state.knowledge.summary
+            return exchange(&state.logged, with: summary) == summary ? nil : summary
         }
         if beginsDrain { log(.notice, "pausing write connections for a switchover") }
-        if let news { log(.notice, news.summary) }
+        if let news { log(.notice, news) }
     }
 
-    private func save(_ primary: KnownPrimary) async {
+    /// If the file cannot be written, the proxy goes on: a full disk must not keep the application from the primary.
+    private func save(_ known: ProxyState) async {
+        defer { update { $0.knowledge.recordSaved(known) } }
         // This fails only if the task is cancelled.
         try? await NIOThreadPool.singleton.runIfActive { [file = StateFile(path: statePath, endpoints: client.endpoints), log] in
-            do throws(ToolError) { try file.write(primary) } catch {
+            do throws(ToolError) { try file.write(known) } catch {
                 log(.warning, "failed to save the current primary, so this proxy needs a reachable node after a restart: \(error.message)")
             }
         }

@@ -82,6 +82,8 @@ public struct ErrorCode: RawRepresentable, Hashable, Sendable {
     public static let accessDeniedNoPassword = ErrorCode(rawValue: 1698)
     /// ER_MUST_CHANGE_PASSWORD_LOGIN
     public static let passwordExpired = ErrorCode(rawValue: 1862)
+    /// ER_SERVER_OFFLINE_MODE: only administrators can log in, as at a fenced primary
+    package static let serverOffline: ErrorCode = ErrorCode(rawValue: 3032)
     /// ER_ACCOUNT_HAS_BEEN_LOCKED
     public static let accountLocked = ErrorCode(rawValue: 3118)
     /// ER_USER_ACCESS_DENIED_FOR_USER_ACCOUNT_BLOCKED_BY_PASSWORD_LOCK: too many wrong passwords in a row

@@ -9,7 +9,7 @@ import NodeStatus
 
 /// The change of the primary among the registered servers.
 struct FailoverAPI: FailoverBackend {
-    let committed: CommittedLog
+    let consensus: Consensus
     let failover: Failover
     let observer: ClusterObserver
     let proposer: SettingsProposer
@@ -17,8 +17,17 @@ struct FailoverAPI: FailoverBackend {
     /// How long one request waits for a server to catch up. The node that has passed it on waits for six seconds.
     private static let catchUpTime = Duration.seconds(2)
 
+    private var committed: CommittedLog { consensus.committed }
+
     func primaryAnswer(after epoch: UInt64?) async -> PrimaryAnswer {
-        func read() -> PrimaryAnswer { PrimaryAnswer(committed.snapshot.state.settings.failover) }
+        func read() -> PrimaryAnswer {
+            // In this order, a claim in between does not let the primary from before it through.
+            let (mayRoute, state) = (consensus.reasonNotToRoute == nil, committed.snapshot.state)
+            var answer = PrimaryAnswer(state.settings.failover)
+            answer.cluster = "\(state.clusterID)"
+            if !mayRoute, answer.step != .none { (answer.server, answer.address, answer.step) = (nil, nil, .closed) }
+            return answer
+        }
         let first = read()
         guard let epoch else { return first }
         return await observer.serverChanges.value(of: read, until: .now + AdminLimits.maxWait) { answer in

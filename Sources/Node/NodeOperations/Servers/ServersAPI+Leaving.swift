@@ -36,6 +36,11 @@ extension ServersAPI {
             clusterUUID: "\(state.serverUUID)")
         var answer = HandoverAnswer(inventory)
         (answer.changes, answer.warnings, answer.statements) = (handback.changes, handback.warnings, handback.script)
+        let dropsAccount = isPrimary && !keepsReplication ? await failover.hasProxyAccount(at: server) : false
+        if dropsAccount {
+            answer.changes.append("drop the account \(ProxyAccount.user)")
+            answer.statements = handback.script + [ProxyAccount.dropStatement]
+        }
         guard leaving.dryRun != true else { return answer }
         try await proposer.change { [sealer] settings in
             guard settings.setLeaving(true, of: name) else { throw AdminError.isPrimary(name) }
@@ -49,6 +54,10 @@ extension ServersAPI {
         do throws(NodeError) { if let warning = try await failover.restore(handback, at: server) { answer.warnings.append(warning) } } catch
         {
             throw .notGivenBack(name, "\(error)")
+        }
+        // Commits wait for no ACK by now, and the replicas read from this server.
+        do throws(NodeError) { if dropsAccount { try await failover.dropProxyAccount(at: server) } } catch {
+            answer.warnings.append("the account \(ProxyAccount.user) remains (\(error)); run on it: \(ProxyAccount.dropStatement)")
         }
         try await proposer.change { settings in
             guard settings.failover[name]?.isLeaving != false, settings.unregister(name) else {

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import LogFormat
+import MySQLClient
 import MySQLWire
 import NodeAdmin
 import NodeBase
@@ -153,7 +154,31 @@ struct AccessAPI: AccessBackend {
         return RotationAnswer(accounts: [ClusterSettings.serverUser], behind: others.map(\.name).filter { !changed.contains($0) })
     }
 
-    // MARK: - Both
+    // MARK: - The proxies' account at the servers
+
+    /// The cluster works without this account. So a server's refusal is a part of the response, and not an error.
+    func setProxyAccount(_ change: ProxyAccountChange) async throws(AdminError) -> ProxyAccountAnswer {
+        var answer = ProxyAccountAnswer()
+        if change.onlyExisting == true, await !failover.hasProxyAccount(at: try currentPrimary()) { return answer }
+        guard let password = sealer.serverLogin(settings).map(ProxyAccount.password), let primary = try? currentPrimary(),
+            (try? requireDump()) != nil, failover.writability(of: primary)?.isWritable == true
+        else {
+            guard change.dryRun != true else { return answer }
+            throw Self.busy("the cluster is not reading from a writable primary")
+        }
+        do throws(NodeError) {
+            switch try await failover.proxyAccount(password: password, at: primary) {
+            case .working: break
+            case .unusable(let obstacle): answer.obstacle = obstacle
+            case let state:
+                answer.needsChange = change.dryRun == true
+                if !answer.needsChange { try await failover.setProxyAccount(password: password, isNew: state == .missing, at: primary) }
+            }
+        } catch { answer.obstacle = "\(primary.name): \(error)" }
+        return answer
+    }
+
+    // MARK: - Shared by these
 
     private func currentPrimary() throws(AdminError) -> RegisteredServer {
         let failover = settings.failover

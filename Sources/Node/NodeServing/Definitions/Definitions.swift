@@ -41,9 +41,6 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
 
     /// Why a job got no answer.
     private struct Failure {
-        /// ER_SERVER_OFFLINE_MODE. A primary refuses logins with it while it is replaced.
-        private static let offline = ErrorCode(rawValue: 3032)
-
         let reason: String
         /// Whether it lasts until a person corrects something, such as a password.
         let isLasting: Bool
@@ -53,7 +50,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
         init(_ error: ClientError) {
             reason = "\(error.endpoint): \(error.reason)"
             if case .refused(let code) = error.code {
-                isLasting = !error.isTransient && code != Self.offline
+                isLasting = !error.isTransient && code != .serverOffline
             } else {
                 isLasting = error.code == .malformed
             }

@@ -109,8 +109,8 @@ package final class KnownProxies: Sendable {
         statuses(at: now).filter { !$0.following }.map { proxy in
             AlertAnswer(
                 code: .proxySilent, subject: proxy.name,
-                message: "the proxy \(proxy.name) has not polled any node for \(proxy.silentSeconds) s; if it is still running, it keeps "
-                    + "routing clients to the last primary that it knew of (epoch \(proxy.epoch))",
+                message: "the proxy \(proxy.name) has not polled any node for \(proxy.silentSeconds) s; if it is still running, it "
+                    + "learns of primary changes after epoch \(proxy.epoch) only from the MySQL servers, and uses no replicas",
                 hint: "Check that the proxy is running and can reach the nodes' admin ports. If the tokens or the CA have changed, install "
                     + "the new client.bundle on its host. If the host is gone, this alert clears after an hour.")
         }

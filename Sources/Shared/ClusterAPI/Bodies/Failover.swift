@@ -26,6 +26,11 @@ package struct PrimaryAnswer: APIObject {
     package var epoch: UInt64
     @Field("The progress of the last primary change; open means that it is complete.")
     package var step: Step
+    @Field("The cluster's UUID, in /v1/primary and /v1/routing. Epochs can be compared only within one cluster.", .occasional)
+    package var cluster: String?
+
+    /// A recovery raises the epoch to the present time in seconds, so only a recovered cluster has a higher epoch than this.
+    package static let maxEpochWithoutRecovery: UInt64 = 1_000_000_000
 
     package init() {}
 

@@ -23,12 +23,77 @@ package struct RoutingAnswer: APIObject {
     @Field(
         "True if a drain is overdue. The proxy must close connections with a paused request, which may hold a lock that delays the drain.")
     package var cutsWaiting: Bool?
-    @Field("Changes whenever the primary, writable, the replicas or the drain change. Valid only on this node.")
+    @Field(
+        "The highest generation that the node knows, a dot, and its signature. Proxies pass it on in the header Kingbus-Generation.",
+        .occasional)
+    package var generation: String?
+    @Field("True if a cluster of that generation has replaced the node's cluster. The node then names no primary.", .occasional)
+    package var replaced: Bool?
+    @Field("True if the node's cluster was recovered, and has no authority over the servers yet. It names no primary.", .occasional)
+    package var recovering: Bool?
+    @Field("The registered servers, which a proxy polls while it reaches no leader. Only for a request with the parameter proxy.", .occasional)
+    package var servers: [RoutedServer]?
+    @Field("The password of the MySQL account kingbus_proxy, which has no privileges. Only together with servers.", .occasional)
+    package var password: String?
+    @Field("Changes whenever the primary, writable, the replicas, the servers or the drain change. Valid only on this node.")
     package var tag: String = ""
 
     package init() {}
 
     package init(primary: PrimaryAnswer, index: UInt64) { (self.primary, self.index) = (primary, index) }
+
+    /// Makes this the response of a node that has no authority over the servers.
+    ///
+    /// Proxies of release 0.8.0 compare only the epoch and the index. A replaced node leads them away from its own primary, and leaves them
+    /// at that of the new cluster, whose epoch is higher. A recovering node is older than everything that they know.
+    ///
+    /// - Parameter isReplaced: false if it is recovering.
+    package mutating func standAside(isReplaced: Bool) {
+        var aside = RoutingAnswer(primary: primary, index: isReplaced ? index + 1 : 0)
+        (aside.primary.server, aside.primary.address, aside.primary.step) = (nil, nil, .closed)
+        if isReplaced { (aside.replaced, aside.generation) = (true, generation) } else { (aside.recovering, aside.primary.epoch) = (true, 0) }
+        self = aside
+    }
+}
+
+/// A registered server, as a proxy needs to know it if it loses the nodes.
+package struct RoutedServer: APIObject {
+    @Field("The server's name.")
+    package var name: String
+    @Field("The server's address, as host:port.")
+    package var address: String
+    @Field("The server's server_uuid.", key: "server_uuid")
+    package var serverUUID: String
+    @Field("Whether it can be promoted. False if its priority is 0.")
+    package var candidate: Bool = true
+    @Field("Whether it is read-only until it is promoted. False for the primary, and for a former one that has not rejoined.")
+    package var replica: Bool = true
+    @Field("Whether it is in maintenance, so that an operator may make it writable.")
+    package var maintenance: Bool = false
+
+    package init() {}
+
+    package init(name: String, address: String, serverUUID: String) { (self.name, self.address, self.serverUUID) = (name, address, serverUUID) }
+}
+
+/// The body of `PUT /v1/routing/account`.
+package struct ProxyAccountChange: RequestParameters {
+    @Field("If true, nothing is changed.")
+    package var dryRun: Bool?
+    @Field("If true, an existing account gets the current password, but none is created.")
+    package var onlyExisting: Bool?
+
+    package init() {}
+}
+
+/// The state of the MySQL account with which proxies poll the servers, after the request.
+package struct ProxyAccountAnswer: APIObject {
+    @Field("Whether the account is missing or has another password, and the cluster can fix that.")
+    package var needsChange: Bool = false
+    @Field("Why the account does not work, and what to do, if the cluster cannot fix it. Otherwise null.")
+    package var obstacle: String?
+
+    package init() {}
 }
 
 /// A registered server to which a proxy may send readers.
@@ -89,6 +154,11 @@ package struct RoutingQuery: Hashable, Sendable {
     /// The last ``RoutingAnswer/drain`` that the sender has completed; 0 for none. Nil if it cannot drain. A node that has never sent that field
     /// refuses this one, and ``Sender/refusals``.
     package var drained: UInt64?
+    /// The highest ``RoutingAnswer/generation`` that the client knows; nil for none.
+    package var generation: String?
+
+    /// The header with ``generation``. Nodes of release 0.8.0 refuse unknown query parameters.
+    package static let generationHeader: String = "Kingbus-Generation"
 
     package init(after: String? = nil, epoch: UInt64 = 0, index: UInt64 = 0, sender: Sender? = nil) {
         (self.after, self.epoch, self.index, self.sender) = (after, epoch, index, sender)
