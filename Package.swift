@@ -231,7 +231,8 @@ let package = Package(
             ["Archive", "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal"]),
         // kingbus-ctl proxy: follows the nodes, and forwards the application's connections.
         module(
-            "Proxy", in: "Sources/Jobs", ["ClusterAPI", "Common", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix]),
+            "Proxy", in: "Sources/Jobs",
+            ["ClusterAPI", "Common", "LogFormat", "MySQLClient", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix]),
 
         // MARK: - Programs
 
@@ -290,7 +291,7 @@ let package = Package(
         // The log, on a disk that crashes at every byte.
         tests("LogTests", ["Common", "LogFormat", "LogStore", "TestSupport"]),
         // The client, with a scripted server.
-        tests("MySQLClientTests", ["Common", "MySQLClient", "MySQLWire", "TestSupport"]),
+        tests("MySQLClientTests", ["Common", "LogFormat", "MySQLClient", "MySQLWire", "TestSupport"]),
         // S3 and folders as stores.
         tests("ObjectStoreTests", ["CAllocations", "Common", "ObjectStore", "TestSupport", nioCore, nioPosix, nioSSL]),
         // The archive's objects, in a store in memory.
@@ -323,7 +324,7 @@ let package = Package(
                 nioHTTP1,
             ]),
         // The proxy's decisions, and its connections with scripted servers.
-        tests("ProxyTests", ["ClusterAPI", "Common", "MySQLWire", "Proxy", "TestSupport", nioCore, nioPosix]),
+        tests("ProxyTests", ["ClusterAPI", "Common", "LogFormat", "MySQLClient", "MySQLWire", "Proxy", "TestSupport", nioCore, nioPosix]),
         // binlog-inspect, with small files.
         tests(
             "InspectTests",

@@ -58,6 +58,7 @@ final class FailoverEnvironment: Sendable {
     func observe() -> FailoverObservation {
         // Read the responses before the log. Otherwise a transaction that arrives in between would look errant.
         let responses = monitor.responses
+        recordGenerations(in: responses)
         let snapshot = consensus.committed.snapshot
         let state = snapshot.state
         let status = upstream.status
@@ -73,10 +74,22 @@ final class FailoverEnvironment: Sendable {
             dump: dump, isPortClosed: primary.map(monitor.isPortClosed) ?? false, address: address, now: UnixTime.now.seconds)
     }
 
+    /// Reports what the servers show of other clusters to the ``GenerationWatch``. Another server at a registered address does not count.
+    func recordGenerations(in responses: [String: ServerMonitor.Response]) {
+        for (name, response) in responses where response.facts.generation != nil || response.facts.otherLeaderHost != nil {
+            guard settings[name]?.serverUUID == response.facts.serverUUID else { continue }
+            if let generation = response.facts.generation { consensus.generations.record(generation, at: "server \(name)") }
+            if let host = response.facts.otherLeaderHost {
+                consensus.generations.recordSignOfLife("a node at \(TerminalText.escaped(host)) reads the binlog of \(name)")
+            }
+        }
+    }
+
     /// How this node logs in to a server; nil if the server's password cannot be decrypted. The status of the secret reports that failure.
     func target(_ server: RegisteredServer) -> ServerTarget? {
         guard let url = try? MySQLURL(parsing: server.url) else { return nil }
         var target = ServerTarget(name: server.name, url: url, password: SecretBytes([]), tools: tools, serverUUID: server.serverUUID)
+        target.generation = settings.generation
         guard !server.sealedPassword.isEmpty else { return target }
         guard let password = try? sealer.open(server.sealedPassword, label: Sealer.serverPasswordLabel) else { return nil }
         target.password = SecretBytes(password)
