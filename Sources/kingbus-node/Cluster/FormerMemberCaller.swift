@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import LogFormat
+import NodeBase
 import NodeConsensus
 import NodePeers
 import NodeStatus

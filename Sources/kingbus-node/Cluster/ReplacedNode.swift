@@ -1,7 +1,9 @@
+import ClusterAPI
 import Common
 import LogFormat
 import LogStore
 import Logging
+import NIOCore
 import NIOPosix
 import NodeBase
 import NodeConsensus

@@ -86,7 +86,10 @@ extension IntegrationTests {
 
             func expectReaders() async throws {
                 let foreign = "aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-9"
-                for served in [await site.read(after: fork.gtids), await site.read(after: "\(fork.gtids),\(foreign)"), await site.read(from: fork.place)] {
+                for served in [
+                    await site.read(after: fork.gtids), await site.read(after: "\(fork.gtids),\(foreign)"),
+                    await site.read(from: fork.place),
+                ] {
                     #expect(served.contains("@1=4") && !served.contains("@1=1") && !served.contains("ERROR"), "\(served)")
                 }
                 #expect(await site.read(from: fork.place).contains(/Rotate to \w+_g[0-9a-f]{12}\./))
@@ -124,7 +127,8 @@ extension IntegrationTests {
             let site = try await Site.forFailover(layout: .loopback)
             let (db1, node) = (site["db1"], site.cluster["n3"])
             func dumps() async throws -> [[String]] {
-                try await db1.query("SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%' ORDER BY id DESC LIMIT 1")
+                try await db1.query(
+                    "SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%' ORDER BY id DESC LIMIT 1")
             }
             // The names of the files are then Kingbus's own, which the old cluster could use again.
             for name in ["db2", "db1"] { try await site.change(to: name) }
@@ -150,55 +154,6 @@ extension IntegrationTests {
             let files = try await MySQLServer.files(ofNode: node, as: site.account)
             #expect(files.contains(/_kb_g[0-9a-f]{12}\./), "\(files)")
         }
-    }
-}
-
-extension Site {
-    /// Stops n3 when it has all that the cluster has, and does not lead.
-    fileprivate func stopBackupNode() async throws {
-        try await cluster.transferLeadership(to: "n1")
-        try await settle()
-        try await cluster["n3"].stop()
-    }
-
-    fileprivate func recoverBackupNode(with source: [String] = ["--force-new-cluster"]) async throws {
-        let node = cluster["n3"]
-        try await Command.succeed(try Repository.program("kingbus-ctl"), ["recover"] + source + [node.dataDirectory, "--yes"])
-        try node.launch()
-        try await node.waitToReport("that it leads") { $0.leader == "n3" }
-    }
-
-    /// Waits until the status advises the forced failover to a server, and runs it.
-    fileprivate func followAdvice(to name: String) async throws {
-        try await cluster["n3"].waitToReport("the command that goes on") { report in
-            report.alerts.contains { $0.code == "recovery_waits" && $0.hint.contains("failover --force --to \(name)") }
-        }
-        try await cluster.control("failover", "--force", "--to", name, "--yes")
-    }
-
-    /// Waits until a server is writable, and inserts rows there.
-    fileprivate func commit(_ ids: ClosedRange<Int>, at name: String) async throws {
-        try await waitFor("\(name) to be writable", { try await self[name].value("SELECT @@read_only OR @@offline_mode") }) { $0 == "0" }
-        _ = try await self[name].query(ids.map { "INSERT INTO safe.t VALUES (\($0), 0);" }.joined(), as: "app")
-    }
-
-    /// What `mysqlbinlog` prints if it reads from n3 as a CDC tool with these GTIDs does.
-    fileprivate func read(after gtids: String) async -> String {
-        await read(["--read-from-remote-source=BINLOG-DUMP-GTIDS", "--exclude-gtids=\(gtids.filter { !$0.isWhitespace })", ""])
-    }
-
-    fileprivate func read(from place: (file: String, position: UInt64)) async -> String {
-        await read(["--read-from-remote-server", "--to-last-log", "--start-position=\(place.position)", "node:\(place.file)"])
-    }
-
-    private func read(_ options: [String]) async -> String {
-        let login = ["--host=127.0.0.1", "--port=\(cluster["n3"].mysqlPort)", "--user=\(account.name)", "--get-server-public-key"]
-        do {
-            let result = try await Command.run(
-                try await RealServers.program("mysqlbinlog"), login + ["--verbose", "--connection-server-id=77"] + options,
-                environment: ["MYSQL_PWD": account.password])
-            return result.text + result.errors
-        } catch { return "ERROR: \(error)" }
     }
 }
 

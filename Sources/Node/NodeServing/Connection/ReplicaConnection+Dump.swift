@@ -54,7 +54,7 @@ extension ReplicaConnection {
     }
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {
-        if service.isReplaced { return refuse(request, .replaced, context) }
+        if service.isReplaced { return refuse(request, .clusterReplaced, context) }
         if service.sendsOn(request) { return refuse(request, .isolated, context) }
         checkPlace(of: request, context)
     }

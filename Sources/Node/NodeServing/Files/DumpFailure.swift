@@ -99,7 +99,7 @@ struct DumpFailure: Error, CustomStringConvertible {
     static let unreadable = elsewhere("This node cannot read its log at that position; connect to another node, or try again.")
     static let isolated = elsewhere(
         "This node cannot reach a cluster leader, and has no new events for the replica; connect to another node.")
-    static let replaced = elsewhere("A recovery has replaced the cluster of this node; connect to a node of the new cluster.")
+    static let clusterReplaced = elsewhere("A recovery has replaced the cluster of this node; connect to a node of the new cluster.")
     static let tooManyArchiveDumps = elsewhere(
         "This node already serves \(ArchiveDumpLimiter.maxDumps) binlog dumps from the archive; connect to another node, or try again.")
     static let empty = elsewhere("Kingbus has received nothing from its upstream yet; try again later.")
