@@ -58,8 +58,8 @@ import Testing
 
             let recovered = try open(fileSystem, incarnation: 6).recovered
             #expect(recovered.isReturning && recovered.identity.incarnation == 6 && recovered.hardState.term == 0)
-            #expect(try own.map { try bytes(log.abandonedPath(ofSegment: $0.firstIndex, for: Self.generation), fileSystem) } == contents)
-            #expect(try fileSystem.list("/data/abandoned/\(Self.generation)").count == 2)
+            let directory = log.abandonedDirectory(for: Self.generation)
+            #expect(try fileSystem.list(directory).sorted().map { try bytes("\(directory)/\($0)", fileSystem) } == contents)
             if isDone { break }
         }
     }

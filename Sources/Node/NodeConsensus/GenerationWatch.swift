@@ -11,6 +11,7 @@ import Synchronization
 package final class GenerationWatch: Sendable {
     /// The transactions that a replaced node has, and that this cluster lacked when it asked.
     package struct Abandoned: Hashable, Sendable {
+        /// Such as "node kb2".
         package var node: String
         package var gtids: GTIDSet
         /// The first and the last commit, in seconds since 1970; nil if the node could not read them.

@@ -20,8 +20,9 @@ package struct FormerMemberCall: Codable, Hashable, Sendable {
 
         package init() {}
 
-        package mutating func report(_ abandoned: GenerationWatch.Abandoned) {
-            (gtids, times, files) = ("\(abandoned.gtids)", abandoned.times, abandoned.files)
+        /// See ``GenerationWatch/Abandoned``.
+        package mutating func report(_ abandoned: GTIDSet, times: ClosedRange<UInt64>?, files: [String]) {
+            (gtids, self.times, self.files) = ("\(abandoned)", times, files)
         }
 
         fileprivate func abandoned(at node: String) -> GenerationWatch.Abandoned? {
@@ -36,16 +37,18 @@ package struct FormerMemberCall: Codable, Hashable, Sendable {
 
     private var generation: String
     private var gtids: String?
-    /// See ``Recovery/forkIndex``.
-    package private(set) var forkIndex: UInt64
+    private var former: String
+    private var forkIndex: UInt64
     /// Whether an operator adds the node to the caller's cluster.
     package private(set) var admits: Bool
 
     /// - Parameter state: the caller's committed log.
     package init(_ state: LogState, admits: Bool = false) {
         let failover = state.settings.failover
-        let text = "\(state.executed)"
+        // The log has only empty transactions for abandoned GTIDs.
+        let text = "\(state.executed.subtracting(failover.recovery?.abandonedGTIDs ?? GTIDSet()))"
         generation = "\(failover.generation)"
+        former = "\(failover.recovery?.former ?? .first)"
         gtids = failover.awaitsClaim || text.utf8.count > Self.maxGTIDBytes ? nil : text
         (forkIndex, self.admits) = (failover.recovery?.forkIndex ?? 0, admits)
     }
@@ -58,6 +61,13 @@ package struct FormerMemberCall: Codable, Hashable, Sendable {
 
     /// The last generation that the caller has claimed.
     package var claimed: Generation { Generation(parsing: generation) ?? .first }
+
+    /// The last entry that a log with these settings shares with the caller's; 0 if more recoveries lie between them, so that it is unknown.
+    package func lastSharedIndex(with failover: FailoverSettings) -> UInt64 {
+        guard let recovery = failover.recovery else { return former == "\(Generation.first)" ? forkIndex : 0 }
+        if former == "\(recovery.generation)" { return forkIndex }
+        return former == "\(recovery.former)" ? min(forkIndex, recovery.forkIndex) : 0
+    }
 
     /// The caller's transactions; nil if it has not sent them.
     package var stored: GTIDSet? { gtids.flatMap { try? GTIDSet(parsing: $0) } }
@@ -91,7 +101,7 @@ extension Peers {
         }.cascadeFailure(to: outcome)
         let (hello, bytes) = try await outcome.futureResult.get()
         let response = bytes.flatMap { try? JSONDecoder().decode(FormerMemberCall.Response.self, from: Data($0)) }
-        if let abandoned = response?.abandoned(at: hello.name) { generations.record(abandoned) }
+        if let abandoned = response?.abandoned(at: "node \(hello.name)") { generations.record(abandoned) }
         return (hello, response)
     }
 

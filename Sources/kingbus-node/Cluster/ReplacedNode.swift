@@ -18,8 +18,6 @@ actor ReplacedNode {
     private static let restartDelay: Duration = .milliseconds(200)
     /// The leader repeats its call, and the next search continues with the indexes that this one has made.
     private static let searchTime: Duration = .seconds(1)
-    /// The most files in a report: the first ones, and the last.
-    private static let maxFiles: Int = 8
 
     private let log: Log
     private let consensus: Consensus
@@ -84,15 +82,21 @@ actor ReplacedNode {
         if let own, !own.isEmpty { times = await self.times(of: own, in: state) }
         if call.admits {
             // After the fork, even equal GTIDs do not prove equal transactions: a server may have been restored from a backup.
-            let afterFork = state.index > call.forkIndex ? segments.last { $0.firstIndex <= call.forkIndex + 1 } ?? segments.first : nil
+            let fork = call.lastSharedIndex(with: state.settings.failover)
+            let afterFork = state.index > fork ? segments.last { $0.firstIndex <= fork + 1 } ?? segments.first : nil
             response.obstacle = await admit(sighting, abandoning: [holding.first, afterFork].compactMap { $0?.firstIndex }.min() ?? .max)
         }
         response.isReturning = isAdmitted
         guard let own else { return response }
-        var files = holding.map { isAdmitted ? log.abandonedPath(ofSegment: $0.firstIndex, for: sighting.generation) : $0.path }
-        if files.count > Self.maxFiles { files.removeSubrange(Self.maxFiles - 1..<files.count - 1) }
-        response.report(GenerationWatch.Abandoned(node: log.recovered.identity.name, gtids: own, times: times, files: files))
+        response.report(own, times: times, files: place(of: holding, for: sighting.generation).map { [$0] } ?? [])
         return response
+    }
+
+    /// The new cluster stores this text once, so it must also be true after the node's return.
+    private func place(of segments: [Segment], for generation: Generation) -> String? {
+        guard let first = segments.first, let last = segments.last?.path.split(separator: "/").last else { return nil }
+        return first.path + (segments.count > 1 ? " to \(last)" : "")
+            + " (in \(log.abandonedDirectory(for: generation)) after the node is added again)"
     }
 
     /// - Returns: why the node cannot return; nil if it restarts in a moment.

@@ -70,6 +70,19 @@ import Testing
         #expect(watch.replacement?.generation == Self.older)
     }
 
+    @Test func `a replaced node deletes only the part of its log that the new cluster is known to share`() {
+        func recovered(_ generation: Generation, from former: Generation, at index: UInt64) -> LogState {
+            var state = state()
+            state.settings.failover.recovery = Recovery(generation: generation, former: former, forkIndex: index)
+            return state
+        }
+        let (never, once) = (state().settings.failover, recovered(Self.older, from: .first, at: 30).settings.failover)
+        let sibling = FormerMemberCall(recovered(Self.newer, from: .first, at: 50))
+        #expect(sibling.lastSharedIndex(with: never) == 50 && sibling.lastSharedIndex(with: once) == 30)
+        let child = FormerMemberCall(recovered(Self.newer, from: Self.older, at: 50))
+        #expect(child.lastSharedIndex(with: never) == 0 && child.lastSharedIndex(with: once) == 50)
+    }
+
     private func hello(_ name: String) -> PeerHello {
         PeerHello(clusterID: nil, name: name, incarnation: 1, initialCluster: "", peer: "", mysql: "", admin: "", segmentSize: 1)
     }

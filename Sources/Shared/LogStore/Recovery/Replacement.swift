@@ -35,19 +35,15 @@ extension Log {
     /// Saves a replacement durably. This blocks, and only one thread at a time may call it.
     package func save(_ replacement: Replacement) throws(LogError) { try replacement.write(in: DataDirectory(path: directory), fileSystem) }
 
-    /// The path that a segment has after the node's return to this generation.
-    package func abandonedPath(ofSegment firstIndex: UInt64, for generation: Generation) -> String {
-        DataDirectory(path: directory).abandoned(firstIndex, for: generation)
-    }
+    /// Where the segments are after the node's return to this generation. They keep their names.
+    package func abandonedDirectory(for generation: Generation) -> String { DataDirectory(path: directory).abandoned(for: generation) }
 }
 
 extension DataDirectory {
     var replacement: String { "\(path)/replaced" }
     private var abandoned: String { "\(path)/abandoned" }
 
-    fileprivate func abandoned(_ index: UInt64, for generation: Generation) -> String {
-        "\(abandoned)/\(generation)/\(Self.digits(index))\(Self.segmentSuffix)"
-    }
+    fileprivate func abandoned(for generation: Generation) -> String { "\(abandoned)/\(generation)" }
 
     /// Reads the ``Replacement``, and clears the directory if its node was admitted. After a crash, each step can be repeated.
     func resumeReturn(_ fileSystem: any FileSystem) throws(LogError) -> Replacement? {
@@ -55,14 +51,14 @@ extension DataDirectory {
         guard case .admitted(let firstAbandoned) = saved.stage else { return saved }
         // A killed process may have left the admission in memory only.
         try fileSystem.syncDirectory(path)
-        let target = "\(abandoned)/\(saved.generation)"
+        let target = abandoned(for: saved.generation)
         for directory in [abandoned, target] { try fileSystem.createDirectory(directory) }
         for directory in [path, abandoned] { try fileSystem.syncDirectory(directory) }
         for index in try fileSystem.list(segments).compactMap(Self.segmentIndex(fileName:)).sorted() {
             if index < firstAbandoned {
                 try fileSystem.unlink(segment(index))
             } else {
-                try fileSystem.rename(segment(index), to: abandoned(index, for: saved.generation))
+                try fileSystem.rename(segment(index), to: "\(target)/\(Self.digits(index))\(Self.segmentSuffix)")
             }
         }
         for directory in [target, segments] { try fileSystem.syncDirectory(directory) }
