@@ -1,5 +1,6 @@
 import Common
 import LogFormat
+import MySQLClient
 
 extension ReplicaRequest {
     /// Why a cluster that was recovered must not send events to this reader; nil if it may.
