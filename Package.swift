@@ -321,9 +321,9 @@ let package = Package(
         tests(
             "CtlTests",
             [
-                "Archive", "BinlogInput", "ClusterAPI", "ClusterSetup", "Common", "DataRecovery", "Job", "LogFormat", "MySQLClient",
-                "MySQLWire", "NodeBase", "ObjectStore", "Terminal", "TestSupport", "ToolArguments", "YAML", "kingbus-ctl", argumentParser,
-                nioHTTP1,
+                "Archive", "BinlogInput", "ClusterAPI", "ClusterSetup", "Common", "DataRecovery", "Job", "LogFormat", "LogStore",
+                "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore", "Terminal", "TestSupport", "ToolArguments", "YAML", "kingbus-ctl",
+                argumentParser, nioHTTP1,
             ]),
         // The proxy's decisions, and its connections with scripted servers.
         tests("ProxyTests", ["ClusterAPI", "Common", "LogFormat", "MySQLClient", "MySQLWire", "Proxy", "TestSupport", nioCore, nioPosix]),

@@ -51,6 +51,10 @@ import Testing
             try Timeline(id: id, json: Array(text.replacing(old, with: new).utf8))
         }
         #expect(try read(#""format""#, #""later": [1],  "format""#) == timeline)
+        let claimed = try read(#""format":1"#, #""format":1,"generation":"1799402285-3f""#)
+        #expect("\(claimed.generation)" == "1799402285-3f" && timeline.generation == .first)
+        #expect(String(decoding: claimed.json, as: UTF8.self).hasSuffix(#""format":1,"generation":"1799402285-3f"}"# + "\n"))
+        #expect(failure { try read(#""format":1"#, #""format":1,"generation":"soon""#) } == .damaged)
         #expect(failure { try read(#""format":1"#, #""format":2"#) } == .newerFormat)
         for (old, new) in [
             ("}\n", ""), ("18446744073709551614", "0"), ("18446744073709551614", "-1"), ("19700101T000005Z-00000006", Self.timeline),

@@ -23,6 +23,19 @@ import Testing
 
     private func chosenEnd() throws -> OpenEnd { try ArchiveCatalog(sample.archive, timeline: sample.archive.chooseTimeline()).openEnd() }
 
+    @Test func `the highest generation is chosen, although a replaced cluster writes later and begins a later timeline`() throws {
+        let generation = Generation(after: .first, at: 9, random: 1)
+        let claimed = Timeline(id: Self.later, clusterID: sample.timeline.clusterID, firstIndex: 1, ancestors: [], generation: generation)
+        try sample.archive.write(claimed)
+        sample.store.with { $0.now += 10 }
+        _ = try sample.write(SampleHistory(segments: 3))
+        #expect(try sample.archive.chooseTimeline() == claimed)
+        let last = TimelineID(beganAt: Self.later.beganAt + 1, random: 0)
+        try sample.archive.write(Timeline(id: last, clusterID: claimed.clusterID, firstIndex: 1, ancestors: []))
+        #expect(try sample.archive.chooseTimeline() == claimed)
+        #expect(try chosenEnd().hiddenTransactions().map(\.timeline) == [SampleArchive.id])
+    }
+
     /// Stores the closed segments, and then an entry that records all of them, as a piece.
     private func record(_ log: inout SampleHistory) throws -> [SegmentName] {
         let names = try sample.write(log)

@@ -50,7 +50,8 @@ import Testing
 
     @Test func `a generation is above the archive's, even if the clock is behind`() {
         let seen = Generation(after: .first, at: 2 * Self.now, random: .max)
-        let failover = RecoveredSettings(LogState(with: archived(at: .open)), archive: nil, isDetached: false, after: seen, at: Self.now).settings.failover
+        let failover = RecoveredSettings(LogState(with: archived(at: .open)), archive: nil, isDetached: false, after: seen, at: Self.now)
+            .settings.failover
         #expect(failover.recovery?.generation.time == seen.time + 1 && failover.generation == .first)
     }
 
@@ -62,13 +63,15 @@ import Testing
     }
 
     @Test func `the archive keeps its options, and is where it was found`() throws {
-        let archive = try #require(RecoveredSettings(LogState(with: archived(at: .open)), archive: found, isDetached: false, at: Self.now).settings.archive)
+        let archive = try #require(
+            RecoveredSettings(LogState(with: archived(at: .open)), archive: found, isDetached: false, at: Self.now).settings.archive)
         #expect(archive.sealedKeys == [[1]] && archive.retainAge == 99 && archive.pause == .newCluster && archive.isTimelineStored)
         #expect(archive.url == found.url && archive.timelines == found.timelines && archive.archivedBelow == 7)
     }
 
     @Test func `an archive may end before the cluster had the feature level for it`() throws {
-        let settings = RecoveredSettings(LogState(with: ClusterSettings(segmentSize: 1)), archive: found, isDetached: false, at: Self.now).settings
+        let settings = RecoveredSettings(LogState(with: ClusterSettings(segmentSize: 1)), archive: found, isDetached: false, at: Self.now)
+            .settings
         #expect(settings.archive?.url == found.url)
         try settings.checkLevel()
     }

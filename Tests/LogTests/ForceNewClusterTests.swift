@@ -101,7 +101,9 @@ import Testing
         #expect(before > 3 && after > 1, "\(before) and \(after)")
     }
 
-    @Test("after a crash at any operation, it has the new settings exactly if it is in the new cluster", arguments: SimulatedFileSystem.Survival.allCases)
+    @Test(
+        "after a crash at any operation, it has the new settings exactly if it is in the new cluster",
+        arguments: SimulatedFileSystem.Survival.allCases)
     func crashesWithSettings(survival: SimulatedFileSystem.Survival) throws {
         var (before, completed) = (0, 0)
         for operations in 1... {

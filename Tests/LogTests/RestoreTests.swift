@@ -114,11 +114,14 @@ import Testing
         log.stop()
     }
 
-    @Test("an extension leaves a valid log after a crash at any operation, and can be repeated", arguments: SimulatedFileSystem.Survival.allCases, [false, true])
+    @Test(
+        "an extension leaves a valid log after a crash at any operation, and can be repeated",
+        arguments: SimulatedFileSystem.Survival.allCases, [false, true])
     func extends(survival: SimulatedFileSystem.Survival, isParted: Bool) throws {
         let older = olderLog(isParted: isParted)
         func extend(on fileSystem: SimulatedFileSystem, keepsEnd: Bool) throws {
-            try Log.extend(with: Array(segments[1...]), in: "/data", fileSystem: fileSystem, options: LogOptions(name: "r1"), keepsEnd: keepsEnd)
+            try Log.extend(
+                with: Array(segments[1...]), in: "/data", fileSystem: fileSystem, options: LogOptions(name: "r1"), keepsEnd: keepsEnd)
         }
         for operations in 1... {
             let fileSystem = SimulatedFileSystem()
@@ -146,7 +149,8 @@ import Testing
     @Test func `segments of another history do not extend a log`() throws {
         try write(olderLog(isParted: true), in: "/data", fileSystem)
         #expect(throws: LogError.self) {
-            try Log.extend(with: Array(segments[2...]), in: "/data", fileSystem: fileSystem, options: LogOptions(name: "r1"), keepsEnd: true)
+            try Log.extend(
+                with: Array(segments[2...]), in: "/data", fileSystem: fileSystem, options: LogOptions(name: "r1"), keepsEnd: true)
         }
         #expect(try StoredLog(directory: "/data", fileSystem: fileSystem).recovered().state == olderLog(isParted: true).state)
     }
@@ -198,7 +202,9 @@ private final class FailingFileSystem: FileSystem {
         return real
     }
 
-    func open(_ path: String, _ mode: FileMode) throws(LogError) -> any File { try (mode == .create ? changing(path) : real).open(path, mode) }
+    func open(_ path: String, _ mode: FileMode) throws(LogError) -> any File {
+        try (mode == .create ? changing(path) : real).open(path, mode)
+    }
     func createDirectory(_ path: String) throws(LogError) -> Bool { try changing(path).createDirectory(path) }
     func rename(_ from: String, to: String) throws(LogError) { try changing(from).rename(from, to: to) }
     func unlink(_ path: String) throws(LogError) { try changing(path).unlink(path) }

@@ -35,7 +35,7 @@ archive_part() {
     copy desk kb1 archive.key
     run kb1 docs/guides/lost-nodes.md "Restore from the archive" 1
     wait_for 60 "n1 to serve" serves kb1
-    run desk docs/guides/lost-nodes.md "Restore from the archive" 2
+    inline desk docs/guides/lost-nodes.md "kingbus-ctl -c shop archive resume"
     for machine in 2 3; do join "$machine" kb1; done
     check
     wait_for_archive

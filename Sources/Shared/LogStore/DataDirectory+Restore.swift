@@ -5,12 +5,14 @@ extension DataDirectory {
     /// - Throws: ``LogError`` if a restore has begun in the directory, and has not ended.
     func checkIsNotRestoring(_ fileSystem: any FileSystem) throws(LogError) {
         guard try fileSystem.exists(restoring) else { return }
-        throw LogError(.io, file: path, "a restore into this directory has not finished", hint: "run the same kingbus-ctl recover command again")
+        throw LogError(
+            .io, file: path, "a restore into this directory has not finished", hint: "run the same kingbus-ctl recover command again")
     }
 
     /// - Throws: ``LogError`` if the directory has files, and is not a node's.
     func checkCanRestore(_ fileSystem: any FileSystem) throws(LogError) {
-        guard try !fileSystem.exists(restoring), try !(fileSystem.exists(identity) && fileSystem.exists(segments)) else { return }
+        if try fileSystem.exists(restoring) { return }
+        if try fileSystem.exists(identity), try fileSystem.exists(segments) { return }
         let harmless: Set = ["lock", "secret", "lost+found", "abandoned", "restoring.new"]
         guard let name = try fileSystem.list(path).filter({ !harmless.contains($0) }).min() else { return }
         throw LogError(

@@ -132,7 +132,9 @@ extension Log {
     }
 
     /// Copies and verifies at least one segment, and returns the state after the last one.
-    private static func copy(_ segments: [RestoredSegment], to path: (UInt64) -> String, _ fileSystem: any FileSystem) throws(LogError) -> LogState {
+    private static func copy(_ segments: [RestoredSegment], to path: (UInt64) -> String, _ fileSystem: any FileSystem) throws(LogError)
+        -> LogState
+    {
         var state = try copy(segments[0], after: nil, to: path(segments[0].firstIndex), fileSystem)
         for segment in segments.dropFirst() { state = try copy(segment, after: state, to: path(segment.firstIndex), fileSystem) }
         return state

@@ -27,7 +27,9 @@ package struct StoredLog: Sendable {
     }
 
     /// The log that an unfinished restore replaces, wherever it is by now; nil if there is no such log.
-    package static func replacedByRestore(in directory: String, fileSystem: any FileSystem = RealFileSystem()) throws(LogError) -> StoredLog? {
+    package static func replacedByRestore(in directory: String, fileSystem: any FileSystem = RealFileSystem()) throws(LogError)
+        -> StoredLog?
+    {
         let place = DataDirectory(path: directory)
         guard let kept = try place.placeOfReplacedLog(fileSystem) else { return nil }
         return try StoredLog(try fileSystem.exists(kept.segments) ? kept : place, fileSystem)

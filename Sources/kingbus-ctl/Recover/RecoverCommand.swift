@@ -48,7 +48,9 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
     @Flag(help: "Create a copy that only serves the log. It has no upstream or registered servers, and never writes to the archive.")
     var detached = false
 
-    @Flag(help: "Use the node's log even if the archive cannot be read, or has a different history. What only the archive has is then missing.")
+    @Flag(
+        help:
+            "Use the node's log even if the archive cannot be read, or has a different history. What only the archive has is then missing.")
     var force = false
 
     @Flag(

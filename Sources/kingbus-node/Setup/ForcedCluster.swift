@@ -61,7 +61,8 @@ struct ForcedCluster: Sendable {
         logger.warning(
             "this node continues as the only member of a new cluster. Transactions that only the former members have stored are missing, unless the upstream still has them",
             metadata: [
-                "former_members": "\(others.map(\.name).joined(separator: ","))", "last_entry": "\(plan.state.index)", "term": "\(plan.state.term)",
+                "former_members": "\(others.map(\.name).joined(separator: ","))", "last_entry": "\(plan.state.index)",
+                "term": "\(plan.state.term)",
                 "executed": "\(plan.state.executed)", "from_archive": "\(plan.taken)", "abandoned": "\(plan.givenUp)",
             ])
         if plan.state.settings.archive != nil, plan.state.settings.failover.servers.isEmpty {

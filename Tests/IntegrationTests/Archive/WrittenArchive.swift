@@ -24,7 +24,10 @@ struct WrittenArchive {
     ///   - settings: those of the log, from its first segment on.
     ///   - uncommitted: how many of the last entries the data directory does not know to be committed.
     ///   - end: appends more entries to the last segment.
-    init(segments: UInt64, place: ArchivePlace? = nil, hasPieces: Bool = true, settings: ClusterSettings? = nil, uncommitted: UInt64 = 0, end: (SampleDirectory) throws -> Void = { _ in }) throws {
+    init(
+        segments: UInt64, place: ArchivePlace? = nil, hasPieces: Bool = true, settings: ClusterSettings? = nil, uncommitted: UInt64 = 0,
+        end: (SampleDirectory) throws -> Void = { _ in }
+    ) throws {
         directory = try SampleDirectory { log in
             // A restore would try the member's address.
             let member = Member(name: "n1", incarnation: 5, role: .voter, peerAddress: "", mysqlAddress: "", adminAddress: "")

@@ -15,10 +15,13 @@ extension IntegrationTests {
         init() throws {
             place = try ArchivePlace()
             settings.raiseFeatureLevel(to: .eight)
-            settings.archive = ArchiveSettings(url: place.url, timeline: .init(id: "\(WrittenArchive.timeline)", firstIndex: 1), purged: GTIDSet())
+            settings.archive = ArchiveSettings(
+                url: place.url, timeline: .init(id: "\(WrittenArchive.timeline)", firstIndex: 1), purged: GTIDSet())
         }
 
-        private func archive(segments: UInt64) throws -> WrittenArchive { try WrittenArchive(segments: segments, place: place, settings: settings) }
+        private func archive(segments: UInt64) throws -> WrittenArchive {
+            try WrittenArchive(segments: segments, place: place, settings: settings)
+        }
 
         /// A node of the same cluster.
         ///
@@ -34,7 +37,9 @@ extension IntegrationTests {
             return try await Command.run(try Repository.program("kingbus-ctl"), ["recover", node.path, "--yes"] + mode + options)
         }
 
-        private func expect(_ node: SampleDirectory, through last: UInt64, after result: CommandResult, sourceLocation: SourceLocation = #_sourceLocation) throws {
+        private func expect(
+            _ node: SampleDirectory, through last: UInt64, after result: CommandResult, sourceLocation: SourceLocation = #_sourceLocation
+        ) throws {
             try #require(result.status == .code(0), "\(result.errors)", sourceLocation: sourceLocation)
             let state = try StoredLog(directory: node.path).recovered().state
             #expect(state.map { "\($0.executed)" } == WrittenArchive.set(through: last), sourceLocation: sourceLocation)
@@ -84,18 +89,23 @@ extension IntegrationTests {
             let refused = try await recover(node)
             #expect(refused.status == .code(1) && refused.errors.contains(":99") && refused.errors.contains(":7-9"), "\(refused.errors)")
             #expect(try await recover(node, "--force").status == .code(0))
-            #expect(try StoredLog(directory: node.path).recovered().state.map { "\($0.executed)" } == WrittenArchive.set(through: 6) + ":99")
+            #expect(
+                try StoredLog(directory: node.path).recovered().state.map { "\($0.executed)" } == WrittenArchive.set(through: 6) + ":99")
             withExtendedLifetime(archive) {}
         }
 
         @Test("a higher generation in the archive wins, unless the operator keeps the node's log", arguments: [false, true])
         func higherGeneration(isForced: Bool) async throws {
             let (archive, node) = (try archive(segments: 3), try node(segments: 2, own: 99))
-            let (old, generation) = (try archive.store.timeline(WrittenArchive.timeline), Generation(after: .first, at: 4_000_000_000, random: 1))
+            let (old, generation) = (
+                try archive.store.timeline(WrittenArchive.timeline), Generation(after: .first, at: 4_000_000_000, random: 1)
+            )
             try archive.store.write(Timeline(id: old.id, clusterID: old.clusterID, firstIndex: 1, ancestors: [], generation: generation))
             let result = isForced ? try await recover(node, "--force") : try await recover(node)
             let state = try #require(try StoredLog(directory: node.path).recovered().state)
-            #expect("\(state.executed)" == (isForced ? WrittenArchive.set(through: 6) + ":99" : WrittenArchive.set(through: 9)), "\(result.errors)")
+            #expect(
+                "\(state.executed)" == (isForced ? WrittenArchive.set(through: 6) + ":99" : WrittenArchive.set(through: 9)),
+                "\(result.errors)")
             #expect(state.settings.failover.generation == generation)
             if !isForced { #expect(try await abandoned(node).contains(":99")) }
         }
@@ -129,7 +139,8 @@ extension IntegrationTests {
         func fromArchive(segments: UInt64) async throws {
             let (archive, node) = (try archive(segments: 3), try node(segments: segments))
             #expect(try await recover(node, "--from-archive", archive.place.url, "--name", "n2").status == .code(64))
-            try expect(node, through: max(segments, 3) * 3, after: try await recover(node, "--from-archive", archive.place.url, "--name", "n1"))
+            try expect(
+                node, through: max(segments, 3) * 3, after: try await recover(node, "--from-archive", archive.place.url, "--name", "n1"))
         }
 
         @Test func `--from-archive keeps a log that cannot be read`() async throws {

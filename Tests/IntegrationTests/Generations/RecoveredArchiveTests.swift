@@ -74,13 +74,16 @@ extension IntegrationTests {
             let (cluster, ctl) = (site.cluster, try Repository.program("kingbus-ctl"))
             try await commit(1...2, at: site["db1"], through: cluster.nodes)
             let node = try NodeProcess("r1", upstreamPort: nil, as: site.account, flags: ["--secret-file", cluster.secretFile])
-            try await Command.succeed(ctl, ["recover", "--from-archive", place.url, node.dataDirectory, "--name", "r1", "--yes"] + place.options)
+            try await Command.succeed(
+                ctl, ["recover", "--from-archive", place.url, node.dataDirectory, "--name", "r1", "--yes"] + place.options)
             try await node.start()
             var last = 2
             try await eventually("the restored node to see an upload") {
                 last += 1
                 try await commit(last...last, at: site["db1"], through: cluster.nodes)
-                return try await node.report().alerts.contains { $0.code == "recovery_waits" && $0.message.contains("uploading to the archive") }
+                return try await node.report().alerts.contains {
+                    $0.code == "recovery_waits" && $0.message.contains("uploading to the archive")
+                }
             }
             #expect(place.files(containing: "timeline.json").count <= 1)
 
@@ -94,7 +97,8 @@ extension IntegrationTests {
             for old in cluster.nodes { try old.launch() }
             try await eventually("the old nodes to be replaced") {
                 let alerts = try await cluster.reports().map { $0.alerts.filter { $0.code == "cluster_replaced" } }
-                return alerts.count == 3 && !alerts.contains { $0.isEmpty } && alerts.joined().contains { $0.message.contains("the archive") }
+                return alerts.count == 3 && !alerts.contains { $0.isEmpty }
+                    && alerts.joined().contains { $0.message.contains("the archive") }
             }
         }
     }

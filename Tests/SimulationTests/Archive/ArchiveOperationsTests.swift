@@ -1,12 +1,12 @@
 import Common
 import Foundation
-import LogFormat
 import LogStore
 import ObjectStore
 import TestSupport
 import Testing
 
 @testable import Archive
+@testable import LogFormat
 @testable import NodeArchive
 @testable import NodeBase
 @testable import NodeConsensus
@@ -86,6 +86,72 @@ import Testing
     private func watch(_ operations: ArchiveOperations) throws {
         #expect(try refusal { try operations.resume(force: false) }.code == .watching)
         try pass(13)
+    }
+
+    // MARK: - Generations
+
+    private static let generation = Generation(after: .first, at: 9, random: 1)
+
+    /// Registers a server, and gives the cluster a recovery in this stage.
+    private func register(at cluster: ArchiveCluster, _ stage: Recovery.Stage?) throws {
+        let host = try archiver(cluster)
+        try host.changeSettings(in: try #require(host.leadingTerm)) { settings, state in
+            settings.register(RegisteredServer(name: "db1", url: "mysql://k@db1", sealedPassword: [], serverUUID: "db1"), at: 1)
+            guard let stage else { return }
+            settings.failover.recovery = Recovery(generation: Self.generation, former: .first, forkIndex: state.index)
+            settings.failover.recovery?.stage = stage
+        }
+    }
+
+    @Test func `a recovered cluster sees the uploads of the old one, and begins a timeline only after its claim`() throws {
+        defer { end() }
+        try begin()
+        try register(at: first, nil)
+        let copy = try startCopy()
+        try register(at: copy, .waiting)
+        try pass(30)
+        let (old, new) = (try archiver(first).generations, try archiver(copy).generations)
+        #expect(new.signsOfLife == ["another cluster is uploading to the archive"] && old.replacement == nil)
+        #expect(try refusal { try operations(copy).resume(force: true) } == .awaitsClaim)
+        #expect(try refusal { try operations(copy).set(order { $0.isNew = true }) } == .awaitsClaim)
+        #expect(try settings(copy).pause == .newCluster)
+
+        let replaced = try settings(first).timeline.id
+        try register(at: copy, .claimed)
+        try pass(20)
+        #expect(try settings(copy).pause == nil && settings(copy).timelines.dropLast().map(\.id) == [replaced])
+        #expect(old.replacement?.generation == Self.generation && new.replacement == nil)
+    }
+
+    @Test func `what only the replaced timeline has is reported as abandoned`() throws {
+        defer { end() }
+        try begin()
+        let backup = ArchiveSimulation.Backup(of: first.nodes[0], in: first)
+        try pass(30)
+        try rest()
+        let all = try #require(first.record.state).executed
+        first.lose()
+        let copy = try world.start(try #require(backup), isForced: true)
+        try pass(5)
+        try register(at: copy, .claimed)
+        try pass(20)
+        let lacking = all.subtracting(try #require(copy.record.state).executed)
+        #expect(try !lacking.isEmpty && archiver(copy).generations.abandoned.map(\.gtids) == [lacking])
+    }
+
+    @Test func `a claim begins no timeline in a store that is not mounted, and goes on when it is`() throws {
+        defer { end() }
+        try begin()
+        let copy = try startCopy()
+        first.lose()
+        let mounted = world.objects
+        world.objects = [:]
+        try register(at: copy, .claimed)
+        try pass(20)
+        #expect(try world.objects.isEmpty && archiver(copy).keeper?.failure?.message.contains("does not contain") == true)
+        world.objects = mounted
+        try pass(60)
+        #expect(try settings(copy).pause == nil)
     }
 
     // MARK: - Timelines

@@ -38,15 +38,17 @@ struct ArchiveAdvance: Sendable {
         // The pieces after the gap are newer than the node, too.
         if let hole = cluster.hole, request.source == nil, hasEnd || !request.isForced { throw ToolError(hole) }
         guard !hasEnd else { return nil }
-        let (generation, ownGeneration) = (max(timeline.generation, archived.settings.failover.generation), own.settings.failover.generation)
+        let (generation, ownGeneration) = (
+            max(timeline.generation, archived.settings.failover.generation), own.settings.failover.generation
+        )
         guard generation >= ownGeneration else { return nil }
 
         let segments = try Self.segments(continuing: node, to: cluster, in: ArchiveCatalog(store, timeline: timeline))
         func isArchived(_ index: UInt64) throws(ToolError) -> Bool {
             guard let first = segments?.first else { return false }
             guard let segment = segments?.last(where: { $0.firstIndex <= index }) else { return index < first.firstIndex }
-            let chain = try node.header(of: index)?.chain
-            do { return try chain != nil && segment.header(of: index)?.chain == chain } catch { throw ToolError(ArchiveError(reading: error)) }
+            guard let chain = try node.header(of: index)?.chain else { return false }
+            do { return try segment.header(of: index)?.chain == chain } catch { throw ToolError(ArchiveError(reading: error)) }
         }
         // A generation may have been claimed by mistake, so `--force` can keep the node's own transactions.
         if generation == ownGeneration || request.isForced, try !isArchived(node.recovered.commitIndex) {
@@ -57,7 +59,8 @@ struct ArchiveAdvance: Sendable {
             guard !onlyArchived.isEmpty || (replacesCopy || generation > ownGeneration) && onlyOwn.isEmpty else { return nil }
             guard onlyOwn.isEmpty else {
                 throw ToolError(
-                    .conflict, "the node and the archive have different histories: only the node has \(onlyOwn), and only the archive has \(onlyArchived)",
+                    .conflict,
+                    "the node and the archive have different histories: only the node has \(onlyOwn), and only the archive has \(onlyArchived)",
                     hint: "add --force to use the node's log, or restore the archive into an empty directory with --from-archive")
             }
         }
@@ -86,7 +89,9 @@ struct ArchiveAdvance: Sendable {
     }
 
     /// The archive's segments from the last one that begins as one of the node's does; nil if there is none among the last ones.
-    private static func segments(continuing node: RemainingNode, to cluster: LostCluster, in catalog: ArchiveCatalog) throws(ToolError) -> [Segment]? {
+    private static func segments(continuing node: RemainingNode, to cluster: LostCluster, in catalog: ArchiveCatalog) throws(ToolError)
+        -> [Segment]?
+    {
         var segments = cluster.segments
         if let shared = segments.lastIndex(where: node.hasBeginning(of:)) { return Array(segments[shared...]) }
         while let first = segments.first, !node.hasBeginning(of: first) {

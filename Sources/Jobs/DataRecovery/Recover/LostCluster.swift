@@ -40,7 +40,10 @@ struct LostCluster: Sendable {
     ///   - chosen: nil for the timeline that all tools read.
     ///   - advisesRecover: whether hints are for a user of `recover`.
     ///   - findEnd: chooses the segments that are restored.
-    init(in store: ArchiveStore, timeline chosen: Timeline? = nil, advisesRecover: Bool = true, findEnd: (ArchiveCatalog) throws(ArchiveError) -> OpenEnd) throws(ToolError) {
+    init(
+        in store: ArchiveStore, timeline chosen: Timeline? = nil, advisesRecover: Bool = true,
+        findEnd: (ArchiveCatalog) throws(ArchiveError) -> OpenEnd
+    ) throws(ToolError) {
         let chosen = if let chosen { chosen } else { try store.timelineOfURL() }
         let catalog = ArchiveCatalog(store, timeline: chosen)
         let end: OpenEnd

@@ -3,6 +3,7 @@ import BinlogInput
 import Common
 import LogFormat
 import LogStore
+import NodeBase
 import ObjectStore
 
 /// What a recovery takes from the node and from the archive, and the settings that the new cluster gets. All calls block.
@@ -57,7 +58,8 @@ package struct RecoverPlan: Sendable {
             if error.code == .damaged { logFailure = error }
         }
         if let node, let source = request.source, source.name != node.name {
-            throw ToolError(.usage, "\(request.directory) has the log of the node \(node.name)", hint: "use --name \(ShellText.word(node.name))")
+            throw ToolError(
+                .usage, "\(request.directory) has the log of the node \(node.name)", hint: "use --name \(ShellText.word(node.name))")
         }
         self.node = node
 
@@ -84,11 +86,13 @@ package struct RecoverPlan: Sendable {
         restored = RecoveredSettings(
             state, archive: found?.advance?.cluster.found, login: login, isDetached: request.isDetached,
             after: max(seen, node?.state.settings.failover.recovery?.generation ?? .first), at: UnixTime.now.seconds)
-        isDone = try found?.advance == nil && node?.isRecovered(above: seen, isDetached: request.isDetached) == true
+        isDone = if let node, found?.advance == nil { try node.isRecovered(above: seen, isDetached: request.isDetached) } else { false }
     }
 
     /// - Parameter seen: is raised to the archive's highest generation, even if the rest of the archive cannot be used.
-    private static func find(_ request: RecoverRequest, over node: RemainingNode?, raising seen: inout Generation) throws(ToolError) -> Finding? {
+    private static func find(_ request: RecoverRequest, over node: RemainingNode?, raising seen: inout Generation) throws(ToolError)
+        -> Finding?
+    {
         guard let (store, credentials) = try request.openArchive(stored: node?.state.settings.archive) else { return nil }
         var url = store.store.url
         url.timeline = nil
@@ -97,7 +101,9 @@ package struct RecoverPlan: Sendable {
         if let node, !node.isBeingReplaced {
             let timeline = try timeline(in: store)
             guard timeline.clusterID == node.state.clusterID else {
-                throw ToolError(.usage, file: finding.url, "the archive belongs to cluster \(timeline.clusterID), and the node to cluster \(node.state.clusterID)")
+                throw ToolError(
+                    .usage, file: finding.url,
+                    "the archive belongs to cluster \(timeline.clusterID), and the node to cluster \(node.state.clusterID)")
             }
             finding.advance = try ArchiveAdvance(of: timeline, in: store, over: node, for: request)
         } else {

@@ -1,4 +1,5 @@
 import Archive
+import BinlogInput
 import Common
 import Job
 import LogFormat
@@ -28,7 +29,9 @@ struct RecoverReport {
         table.add(["last entry", "\(lastEntry.index) of term \(lastEntry.term)"])
         table.add(["transactions", Wording.set("\(transactions)")])
         if plan.node != nil, plan.archiveURL != nil { table.add(["from archive", Wording.set("\(plan.taken)")]) }
-        let sets = [("purged", cluster?.purged), ("missing", cluster?.missing), ("skipped", cluster?.state.skipped), ("abandoned", plan.givenUp)]
+        let sets = [
+            ("purged", cluster?.purged), ("missing", cluster?.missing), ("skipped", cluster?.state.skipped), ("abandoned", plan.givenUp),
+        ]
         for case (let label, let set?) in sets where !set.isEmpty { table.add([label, "\(set)"]) }
         if let run = plan.state.openRun { table.add(["incomplete", run.gtid.map { "\($0)" } ?? Wording.absent]) }
         let names = others.map { "\($0.name) (\($0.peerAddress)\(answering.contains($0.name) ? ", reachable" : ""))" }
@@ -45,13 +48,15 @@ struct RecoverReport {
         var sentences = [origin]
         if plan.node?.isRunning == true { sentences.append("kingbus-node is still running on this data directory; stop it first.") }
         guard !isDetached else {
-            return (sentences + [
-                "With --detached, the new cluster has no upstream and no registered servers. It serves these transactions, and never writes to the archive."
-            ]).joined(separator: " ")
+            return
+                (sentences + [
+                    "With --detached, the new cluster has no upstream and no registered servers. It serves these transactions, and never writes to the archive."
+                ]).joined(separator: " ")
         }
         sentences.append(
             "Kingbus reads later transactions from \(settings.failover.servers.isEmpty ? "the upstream" : "the newest server"), if its "
-                + "binlogs have them. If not, they are lost, and the loss can include commits that a semi-sync primary confirmed to its clients.")
+                + "binlogs have them. If not, they are lost, and the loss can include commits that a semi-sync primary confirmed to its clients."
+        )
         if plan.state.openRun != nil { sentences.append("The incomplete transaction will be discarded, and read again from its start.") }
         return sentences.joined(separator: " ")
     }
@@ -81,7 +86,8 @@ struct RecoverReport {
             warnings.append("the log in the data directory cannot be read, and moves to \(directory)/abandoned: \(failure.message).")
         }
         if let node = plan.node, case let lost = node.committed.stored.subtracting(plan.state.executed), !lost.isEmpty {
-            warnings.append("the archive is from a later recovery, which has abandoned \(lost). To use the node's log instead, add --force.")
+            warnings.append(
+                "the archive is from a later recovery, which has abandoned \(lost). To use the node's log instead, add --force.")
         }
         if let failure = plan.archiveFailure { warnings.append("with --force, nothing is taken from the archive: \(failure.message).") }
         for hole in cluster?.earlierHoles ?? [] {
@@ -112,7 +118,8 @@ struct RecoverReport {
             warnings.append("something is listening at the addresses of \(answering.sorted().joined(separator: ", ")). \(outcome)")
         }
         guard !isDetached else { return warnings }
-        return warnings + plan.restored.droppedHooks.map { "a hook may not have run, and will not be retried: \($0.kind.rawValue) (\($0.message))." }
+        return warnings
+            + plan.restored.droppedHooks.map { "a hook may not have run, and will not be retried: \($0.kind.rawValue) (\($0.message))." }
     }
 
     static func startSteps(of name: String, in directory: String, secretFile: String?) -> [String] {
@@ -149,7 +156,8 @@ struct RecoverReport {
                 "The node watches for the old cluster for ten seconds, compares the servers, and then takes over. If kingbus-ctl status "
                     + "shows recovery_waits after that, it also shows the command that continues.")
         } else if settings.archive?.isDetached == false {
-            steps.append("Resume archiving: kingbus-ctl archive resume. If this cluster is only a copy, run kingbus-ctl archive off instead.")
+            steps.append(
+                "Resume archiving: kingbus-ctl archive resume. If this cluster is only a copy, run kingbus-ctl archive off instead.")
         }
         return steps + ["Add the other nodes, with empty data directories."]
     }
@@ -235,7 +243,8 @@ struct RecoverReport {
             lastTerm: lastEntry.term, lastIndex: lastEntry.index, gtidSet: "\(transactions)", archiveGTIDSet: "\(plan.taken)",
             abandonedGTIDSet: "\(plan.givenUp)", purgedGTIDSet: "\(cluster?.purged ?? GTIDSet())",
             missingGTIDSet: "\(cluster?.missing ?? GTIDSet())", skippedGTIDSet: "\(plan.state.skipped)",
-            incompleteGTID: plan.state.openRun?.gtid.map { "\($0)" }, hole: (cluster?.hole ?? cluster?.earlierHoles.first?.cause)?.description,
+            incompleteGTID: plan.state.openRun?.gtid.map { "\($0)" },
+            hole: (cluster?.hole ?? cluster?.earlierHoles.first?.cause)?.description,
             otherMembers: others.map { .init(name: $0.name, peer: $0.peerAddress, answers: answering.contains($0.name)) },
             detached: isDetached, warnings: warnings, nextSteps: nextSteps, done: isDone)
     }

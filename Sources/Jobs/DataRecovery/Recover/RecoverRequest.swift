@@ -5,6 +5,7 @@ import LogFormat
 import NodeArchive
 import NodeBase
 import ObjectStore
+import Terminal
 
 /// The options of a recovery, and the way to its archive.
 package struct RecoverRequest: Sendable {
@@ -30,7 +31,8 @@ package struct RecoverRequest: Sendable {
 
     /// The node's secret file; nil if none is named or found.
     var foundSecretFile: String? {
-        secretFile ?? [InstalledNode(directory: directory)?.secretFile, "\(directory)/secret"].compactMap(\.self).first { FileState($0) != nil }
+        secretFile
+            ?? [InstalledNode(directory: directory)?.secretFile, "\(directory)/secret"].compactMap(\.self).first { FileState($0) != nil }
     }
 
     /// Opens the archive with the files of the options. Without them, it uses the keys and the credentials that the node's log has sealed.
@@ -49,11 +51,14 @@ package struct RecoverRequest: Sendable {
         // The cluster's access key is not sent to another endpoint.
         if hasCredentials || !settings.isAt(url) { settings.sealedCredentials = [] }
         settings.url = url
-        let sealed: ArchiveStore
+        var sealed: ArchiveStore
         do throws(ToolError) { sealed = try connect(settings) } catch {
             // A restore also works after the secret was lost.
-            guard source != nil else { throw error }
-            return given
+            if source != nil { return given }
+            guard settings.sealedCredentials.isEmpty else { throw error }
+            // The names of the objects show whether the archive is newer. Only then are the keys needed.
+            settings.sealedKeys = []
+            sealed = try connect(settings)
         }
         guard let given else { return (sealed, nil) }
         let store = ArchiveStore(store: hasCredentials ? given.store.store : sealed.store, keys: hasKeys ? given.store.keys : sealed.keys)

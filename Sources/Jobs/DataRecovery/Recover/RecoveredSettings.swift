@@ -41,7 +41,8 @@ struct RecoveredSettings: Sendable {
             if !failover.servers.isEmpty { keep(failover.generation, at: state) }
             detach()
         } else if !failover.servers.isEmpty {
-            begin(Generation(after: max(seen, failover.recovery?.generation ?? .first), at: now, random: .random(in: 0 ... .max)), at: state)
+            begin(
+                Generation(after: max(seen, failover.recovery?.generation ?? .first), at: now, random: .random(in: 0 ... .max)), at: state)
         } else if seen > failover.generation {
             // The tools would not choose a timeline of a lower generation.
             keep(seen, at: state)
@@ -65,7 +66,7 @@ struct RecoveredSettings: Sendable {
         settings.raiseFeatureLevel(to: .nine)
         if let primary = failover.primary { _ = settings.keepPrimary(at: primary.since) }
         let forkIndex = failover.awaitsClaim ? failover.recovery?.forkIndex : nil
-        var recovery = Recovery(generation: generation, former: failover.generation, forkIndex: forkIndex ?? state.index)
+        var recovery = Recovery(generation: generation, of: failover, forkIndex: forkIndex ?? state.index)
         recovery.setFormerMembers(of: state)
         settings.failover.recovery = recovery
     }

@@ -23,7 +23,9 @@ struct RemainingNode: Sendable {
             log = if let replaced { replaced } else { try StoredLog(directory: directory) }
             isBeingReplaced = replaced != nil
         } catch { throw ToolError(dataDirectory: error, code: .usage) }
-        if case .admitted = replacement?.stage { throw ToolError(.usage, "\(directory): the node has given up its log to join a newer cluster") }
+        if case .admitted = replacement?.stage {
+            throw ToolError(.usage, "\(directory): the node has given up its log to join a newer cluster")
+        }
         do throws(LogError) { recovered = try log.recovered() } catch {
             throw ToolError(dataDirectory: error, code: error.code == .corruption ? .damaged : .failure)
         }
@@ -77,7 +79,8 @@ struct RemainingNode: Sendable {
     func header(inSegmentHolding index: UInt64, where matches: (EntryHeader) -> Bool) throws(ToolError) -> EntryHeader? {
         guard index <= state.index, let file = log.segments.last(where: { $0.firstIndex <= index }) else { return nil }
         do throws(LogError) {
-            var reader = SegmentReader(segment: try .reading(try RealFileSystem().open(file.path, .read), firstIndex: file.firstIndex, contents: nil))
+            var reader = SegmentReader(
+                segment: try .reading(try RealFileSystem().open(file.path, .read), firstIndex: file.firstIndex, contents: nil))
             while let header = try reader.nextEntry(through: state.index) { if matches(header) { return header } }
             return nil
         } catch { throw ToolError(dataDirectory: error) }

@@ -57,7 +57,8 @@ struct ArchiveKeeper {
 
     /// The oldest failure of retention, a check, a repair or the start of a timeline.
     var failure: ArchiveFailure? {
-        Job.allCases.filter { ![.checkAccess, .watchGenerations, .reportAbandoned, .findOldest].contains($0) }.compactMap { failures[$0] }.min { $0.since < $1.since }
+        Job.allCases.filter { ![.checkAccess, .watchGenerations, .reportAbandoned, .findOldest].contains($0) }.compactMap { failures[$0] }
+            .min { $0.since < $1.since }
     }
 
     /// Runs the first job that is due.

@@ -3,6 +3,7 @@ import Common
 import LogFormat
 import Logging
 import NodeConsensus
+import ObjectStore
 
 /// Compares a leader's generation with those of the archive's timelines. Two clusters that cannot reach each other may still share the store.
 ///
@@ -92,7 +93,8 @@ struct ArchiveGenerations {
             var url = archive.store.url
             url.timeline = id.description
             let gtids = branches[id]?.gtids.subtracting(state.executed) ?? GTIDSet()
-            host.generations.record(GenerationWatch.Abandoned(node: "the archive timeline \(id)", gtids: gtids, times: nil, files: ["\(url)"]))
+            host.generations.record(
+                GenerationWatch.Abandoned(node: "the archive timeline \(id)", gtids: gtids, times: nil, files: ["\(url)"]))
         }
         comparisonPause = min(2 * comparisonPause, Self.comparisonMilliseconds.upperBound)
         return comparisonPause

@@ -180,7 +180,10 @@ struct NewTimeline {
     /// would have to be repeated if the leader dies after its commit.
     func markEmptyStore() throws(ArchiveError) {
         guard continued == nil, try archive.owner() == nil else { return }
-        try archive.write(Timeline(id: id, clusterID: host.snapshot.state.clusterID, firstIndex: host.firstLocalIndex, ancestors: [], generation: host.generation))
+        try archive.write(
+            Timeline(
+                id: id, clusterID: host.snapshot.state.clusterID, firstIndex: host.firstLocalIndex, ancestors: [],
+                generation: host.generation))
     }
 
     /// - Parameter state: see ``ArchiveSettings/begin(_:in:_:)``.

@@ -72,11 +72,15 @@ extension ArchiveStore {
         let generation = state.settings.failover.generation
         if let settings = state.settings.archive, settings.timeline.id == id.description {
             let lineage = try ArchiveCatalog(self, settings: settings).lineage
-            return Timeline(id: id, clusterID: state.clusterID, firstIndex: settings.timeline.firstIndex, ancestors: lineage.dropLast(), generation: generation)
+            return Timeline(
+                id: id, clusterID: state.clusterID, firstIndex: settings.timeline.firstIndex, ancestors: lineage.dropLast(),
+                generation: generation)
         }
         // The objects end before the entry that has begun the timeline.
         guard let start = try (own.firstSegment()?.segment ?? tails.first?.segment)?.startState else { return nil }
-        return Timeline(id: id, clusterID: state.clusterID, firstIndex: start.index + 1, ancestors: try lineage(before: start, of: id), generation: generation)
+        return Timeline(
+            id: id, clusterID: state.clusterID, firstIndex: start.index + 1, ancestors: try lineage(before: start, of: id),
+            generation: generation)
     }
 
     /// The lineage of the last earlier timeline that has the segment before `start`; empty if there is none.
