@@ -39,14 +39,15 @@ import Testing
 }
 
 @Suite struct PrimaryNewsTests {
-    /// - Parameter answers: each as `NODE ADDRESS EPOCH`, with `-` for no primary.
+    /// - Parameter answers: each as `NODE ADDRESS EPOCH [CLUSTER]`, with `-` for no primary.
     /// - Returns: those that are printed.
     private func printed(_ answers: String...) -> [String] {
         var news = PrimaryNews(endpoints: ["n1", "n2"])
         return answers.filter { answer in
             let words = answer.split(separator: " ").map(String.init)
             let server = words[1] == "-" ? nil : words[1]
-            let primary = PrimaryAnswer(server: server, address: server, epoch: UInt64(words[2])!, step: server == nil ? .closed : .open)
+            var primary = PrimaryAnswer(server: server, address: server, epoch: UInt64(words[2])!, step: server == nil ? .closed : .open)
+            primary.cluster = words.dropFirst(3).first
             return news.take(primary, from: words[0], hasLeader: true)
         }
     }
@@ -57,6 +58,11 @@ import Testing
 
     @Test func `a new address within an epoch is printed once`() {
         #expect(printed("n1 a 1", "n2 a 1", "n1 b 1", "n2 a 1", "n2 b 1") == ["n1 a 1", "n1 b 1"])
+    }
+
+    @Test func `after a recovery, a lower epoch is printed only for another cluster`() {
+        let recovered = "n1 b 1800000000 x"
+        #expect(printed(recovered, "n1 a 4 x", "n2 a 4 x", "n1 a 4", "n1 c 1 y", "n2 c 1 y") == [recovered, "n2 c 1 y"])
     }
 
     @Test func `a lower epoch is printed as soon as all nodes report it`() {

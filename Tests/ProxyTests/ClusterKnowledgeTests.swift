@@ -1,54 +1,14 @@
 import ClusterAPI
+import Foundation
 import NIOCore
 import TestSupport
 import Testing
 
 @testable import Proxy
 
-/// A proxy of the nodes n1, n2 and n3, with a clock that the test moves.
-private struct Listener {
-    var knowledge: ClusterKnowledge
-    var now = NIODeadline.uptimeNanoseconds(0) + .hours(1)
-
-    init(zone: String? = nil, seed: Int? = nil, saved: KnownPrimary? = nil) {
-        knowledge = ClusterKnowledge(
-            endpoints: ["n1", "n2", "n3"], rules: .init(maxLagSeconds: 5, zone: zone, replicaSeed: seed), saved: saved)
-    }
-
-    var query: RoutingQuery { RoutingQuery(epoch: knowledge.primary?.epoch ?? 0, index: knowledge.primary?.index ?? 0) }
-
-    mutating func hear(_ answer: RoutingAnswer, from node: String = "n1", to query: RoutingQuery? = nil, hasLeader: Bool = true) {
-        now = now + .milliseconds(10)
-        knowledge.take(answer, to: query ?? self.query, from: node, hasLeader: hasLeader, at: now)
-    }
-
-    mutating func lose(_ nodes: String...) { for node in nodes { _ = knowledge.noteFailure(of: node, reason: "refused", at: now) } }
-
-    /// The server's name, or why the client waits.
-    func way(_ kind: ClientKind = .writer, readers: [String: Int] = [:], avoided: Set<String> = []) -> String {
-        switch knowledge.directions(at: now).choice(for: kind, readers: readers, avoided: avoided) {
-        case .connect(let server): server.name
-        case .wait(let reason): reason
-        }
-    }
-}
-
-extension RoutingAnswer {
-    fileprivate init(
-        _ step: PrimaryAnswer.Step, _ server: String? = nil, epoch: UInt64, index: UInt64? = nil, writable: Bool? = true, age: UInt64 = 0,
-        confirmed: Bool = false, replicas: [(name: String, zone: String?, lag: UInt64)] = []
-    ) {
-        let primary = PrimaryAnswer(server: server, address: server.map { "\($0):3306" }, epoch: epoch, step: step)
-        self.init(primary: primary, index: index ?? 10 * epoch + (server == nil ? 0 : 2))
-        if server != nil, let writable { (self.writable, seenMilliseconds) = (writable, age) }
-        self.confirmed = confirmed
-        self.replicas = replicas.map { ReadableReplica(name: $0.name, address: "\($0.name):3306", zone: $0.zone, lagSeconds: $0.lag) }
-    }
-}
-
 @Suite struct ClusterKnowledgeTests {
     private let closed = "no new primary has been promoted yet"
-    private let saved = KnownPrimary(RoutingAnswer(.open, "db1", epoch: 4), after: nil)
+    private let saved = ProxyState(primary: KnownPrimary(RoutingAnswer(.open, "db1", epoch: 4), after: nil))
 
     @Test(arguments: [false, true]) func `without a leader between two primaries, clients go to the former one`(hasSurvivor: Bool) {
         var proxy = Listener()
@@ -181,7 +141,7 @@ extension RoutingAnswer {
     }
 
     @Test func `the saved primary is used only after the nodes had their chance`() {
-        var proxy = Listener(saved: saved)
+        var proxy = Listener(saved: saved, isStarting: true)
         proxy.lose("n1")
         proxy.hear(.init(.open, "db1", epoch: 4), from: "n2", hasLeader: false)
         #expect(proxy.way() == "no Kingbus node has responded yet")
@@ -195,7 +155,7 @@ extension RoutingAnswer {
     @Test func `a majority overrules a higher epoch, and a node from before the restore does not bring it back`() {
         var proxy = Listener(saved: saved)
         proxy.hear(.init(.open, "db2", epoch: 2))
-        #expect(proxy.knowledge.primary == saved)
+        #expect(proxy.knowledge.state == saved)
         proxy.hear(.init(.open, "db2", epoch: 2, confirmed: true))
         #expect(proxy.way() == "db2")
         proxy.hear(.init(.open, "db1", epoch: 4), from: "n3", hasLeader: false)
@@ -243,7 +203,8 @@ extension RoutingAnswer {
         #expect(try StateFile(path: path, endpoints: ["n1"]).read() == nil)
         try StateFile(path: path, endpoints: ["n1", "n2"]).write(saved)
         #expect(try StateFile(path: path, endpoints: ["n2", "n4"]).read() == saved)
-        #expect(try StateFile(path: path, endpoints: ["n4"]).read() == nil)
+        #expect(try StateFile(path: path, endpoints: ["n4"]).read() == ProxyState())
+        #expect(try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int == 0o600)
         let damaged = StateFile(path: try folder.write("{", to: "damaged"), endpoints: ["n1"])
         #expect(throws: (any Error).self) { try damaged.read() }
     }

@@ -9,7 +9,7 @@ import Testing
     func `the file has the last primary`(release: String, index: UInt64) throws {
         let folder = try ReleasedFiles.unpack(release)
         defer { withExtendedLifetime(folder) {} }
-        let primary = try #require(try StateFile(path: folder.path("proxy.json"), endpoints: ["https://kb2:8707"]).read())
+        let primary = try #require(try StateFile(path: folder.path("proxy.json"), endpoints: ["https://kb2:8707"]).read()?.primary)
         #expect(primary.server == Destination(name: "db2", address: "127.0.0.1:28072") && primary.former == nil)
         #expect(primary.epoch == 2 && primary.index == index && primary.isRegistered)
     }

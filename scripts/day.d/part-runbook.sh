@@ -171,7 +171,6 @@ purge_and_restart_proxy() {
     run kb1 "$runbook" "A node's disk is full" 1
     run desk "$runbook" "A node's disk is full" 2
     run desk "$runbook_servers" "A proxy has stopped polling" 1
-    run desk "$runbook_servers" "A proxy has stopped polling" 2
     restart_proxy_under_logins
 }
 

@@ -15,17 +15,23 @@ final class ProxyProcess: Sendable {
     private let process = Mutex<ChildProcess?>(nil)
 
     private let isManaged: Bool
+    private let program: String
 
     /// Starts it.
     ///
     /// - Parameters:
     ///   - nodes: those in its ctl.yaml; nil for all.
     ///   - isManaged: whether `manager.py` runs it, so that it can ``restart()``.
-    init(for site: Site, wait: String = longWait, nodes: [NodeProcess]? = nil, isManaged: Bool = false) async throws {
-        (self.site, self.isManaged) = (site, isManaged)
+    ///   - links: if there are any, it reaches the nodes only through these.
+    ///   - program: the path of another release's kingbus-ctl.
+    init(
+        for site: Site, wait: String = longWait, nodes: [NodeProcess]? = nil, isManaged: Bool = false, links: [Link] = [],
+        program: String? = nil
+    ) async throws {
+        (self.site, self.isManaged, self.program) = (site, isManaged, try program ?? Repository.program("kingbus-ctl"))
         folder = try TemporaryFolder("proxy")
         try FileManager.default.createDirectory(atPath: folder.path("kingbus"), withIntermediateDirectories: false)
-        try name(nodes ?? site.cluster.nodes)
+        try links.isEmpty ? name(nodes ?? site.cluster.nodes) : name(urls: links.map { "http://127.0.0.1:\($0.port)" })
         try await start(wait: wait)
     }
 
@@ -33,8 +39,10 @@ final class ProxyProcess: Sendable {
     /// The content of its state file.
     var saved: String { folder.text("state.json") }
 
-    func name(_ nodes: [NodeProcess]) throws {
-        let text = "admin: \(nodes.map(\.adminURL).joined(separator: ","))\n"
+    func name(_ nodes: [NodeProcess]) throws { try name(urls: nodes.map(\.adminURL)) }
+
+    private func name(urls: [String]) throws {
+        let text = "admin: \(urls.joined(separator: ","))\n"
         try text.write(toFile: folder.path("kingbus/ctl.yaml"), atomically: true, encoding: .utf8)
     }
 
@@ -56,7 +64,7 @@ final class ProxyProcess: Sendable {
         ]
         let space = site.layout == .hosts ? site.network.outside.space : nil
         let manager = isManaged ? ["python3", "\(Repository.root)/Tests/IntegrationTests/Proxy/Programs/manager.py"] : []
-        let command = ["XDG_CONFIG_HOME=\(folder.path(""))"] + manager + [try Repository.program("kingbus-ctl")] + arguments
+        let command = ["XDG_CONFIG_HOME=\(folder.path(""))"] + manager + [program] + arguments
         let (executable, words) = NetworkNamespace.command("/usr/bin/env", command, in: space)
         let child = try ChildProcess(executable, words, standardError: try folder.write("", to: "log"))
         process.withLock { $0 = child }
