@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import MySQLClient
+import MySQLWire
 import NIOCore
 import NIOPosix
 import Synchronization
