@@ -54,6 +54,7 @@ extension ReplicaConnection {
     }
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {
+        if service.isReplaced { return refuse(request, .clusterReplaced, context) }
         if service.sendsOn(request) { return refuse(request, .isolated, context) }
         guard let failure = request.refusal(afterRecoveryOf: service.committed.snapshot.state) else {
             return checkPlace(of: request, context)
