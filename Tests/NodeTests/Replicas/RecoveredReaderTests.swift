@@ -1,5 +1,6 @@
 import Common
 import LogFormat
+import MySQLWire
 import NodeBase
 import Testing
 
@@ -14,7 +15,8 @@ import Testing
     private static let generation = Generation(after: .first, at: 1_799_402_285, random: 7)
 
     private func state(_ stage: Stage) throws -> LogState {
-        var state = LogState(clusterID: .zero, serverID: 1, serverUUID: .zero, membership: Membership(), settings: ClusterSettings())
+        var state = LogState(
+            clusterID: .zero, serverID: 1, serverUUID: .zero, membership: Membership(), settings: ClusterSettings(segmentSize: 1 << 20))
         state.executed = try GTIDSet(parsing: "\(Self.db1):1-5")
         for (name, uuid) in [("db2", Self.db2), ("db1", Self.db1)] {
             state.settings.register(
