@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test func `a directory with other files is left as it is`() throws {
-        try fileSystem.createDirectory("/data")
+        _ = try fileSystem.createDirectory("/data")
         _ = try fileSystem.open("/data/ibdata1", .create)
         let before = fileSystem.snapshot()
         let error = #expect(throws: LogError.self) { try restore(segments[2...], on: fileSystem) }
