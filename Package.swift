@@ -312,8 +312,8 @@ let package = Package(
             "SimulationTests",
             [
                 "Archive", "Bypass", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeArchive", "NodeBase",
-                "NodeConsensus", "NodeFailover", "NodePeers", "NodeStatus", "NodeUpstream", "ObjectStore", "Proxy", "Raft", "TestSupport",
-                logging, nioCore, nioEmbedded,
+                "NodeConsensus", "NodeFailover", "NodePeers", "NodeServing", "NodeStatus", "NodeUpstream", "ObjectStore", "Proxy", "Raft",
+                "TestSupport", logging, nioCore, nioEmbedded,
             ]),
         // kingbus-ctl, with scripted answers.
         tests(

@@ -246,7 +246,7 @@ extension FailoverSimulation {
 }
 
 /// What the nodes have seen of the primary.
-private struct SimulatedWitnesses: PrimaryWitnesses {
+struct SimulatedWitnesses: PrimaryWitnesses {
     var isSilent: Bool
     var isRefusing: Bool
     var quietSeconds: Double
@@ -266,9 +266,9 @@ extension FailoverDecision.Change {
 }
 
 extension ServerTask {
-    fileprivate var needsLock: Bool {
+    var needsLock: Bool {
         switch self {
-        case .examine, .findCrash, .findHarmless, .cover: false
+        case .examine, .findCrash, .findHarmless, .saveAbandoned, .cover: false
         default: true
         }
     }

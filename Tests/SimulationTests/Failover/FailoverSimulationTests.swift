@@ -67,5 +67,5 @@ import Testing
 }
 
 extension RuleList {
-    fileprivate static var names: [String] { rules.map(\.name) }
+    static var names: [String] { rules.map(\.name) }
 }

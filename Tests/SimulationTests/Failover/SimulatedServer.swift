@@ -416,7 +416,8 @@ final class SimulatedServer {
         case .removeMark: mark = nil
         case .restoreSemiSync:
             if !isReadOnly || !hasSavedSwitch { (waitsForACK, isTampered, isBypassing) = (sabotage != .opensWithoutACKs, false, false) }
-        case .killEarlierTask: break
+        // Only a ``SharedServer`` takes part in recoveries.
+        case .killEarlierTask, .markGeneration, .commitFirstTransaction, .saveAbandoned: break
         case .restorePrimary: lacksSavedSetting = false
         case .resetChannel: hasPosition = false
         case .enableEvents: hasEnabledEvent = true

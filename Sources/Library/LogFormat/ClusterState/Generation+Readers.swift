@@ -16,7 +16,7 @@ extension Generation {
     }
 
     /// The members of a set that are the ``firstTransaction`` of any generation.
-    package static func firstTransactions(in gtids: GTIDSet) -> GTIDSet {
+    static func firstTransactions(in gtids: GTIDSet) -> GTIDSet {
         var set = GTIDSet()
         for entry in gtids.entries where entry.source.high >> 32 == sourcePrefix { set.insert(source: entry.source, range: 1...1) }
         return set.intersection(gtids)

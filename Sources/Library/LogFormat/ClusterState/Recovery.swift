@@ -57,6 +57,18 @@ package struct Recovery: Hashable, Sendable {
         (sources, uncompared, abandoned) = (earlier.sources, earlier.uncompared, earlier.abandoned)
     }
 
+    /// Whether a server or reader is on the other side of an earlier recovery that this log does not know: only one of the two has its
+    /// ``Generation/firstTransaction``. That recovery may have given empty transactions to GTIDs, so equal GTIDs beyond ``recovered`` do
+    /// not prove equal rows.
+    ///
+    /// - Parameter log: every committed transaction.
+    package func isForked(_ gtids: GTIDSet, log: GTIDSet) -> Bool {
+        func unknown(in set: GTIDSet) -> GTIDSet {
+            Generation.firstTransactions(in: set).subtracting(recovered).subtracting(generation.firstTransaction)
+        }
+        return stage == .claimed && !generation.firstTransaction.isSubset(of: gtids) && unknown(in: gtids) != unknown(in: inherited ?? log)
+    }
+
     /// Sets ``formerMembers`` from the recovered log. Only those of the last cluster that had authority count as voters.
     package mutating func setFormerMembers(of state: LogState) {
         let earlier = state.settings.failover.recovery?.formerMembers.members ?? []

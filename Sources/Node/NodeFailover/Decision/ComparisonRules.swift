@@ -12,6 +12,7 @@ struct ComparisonRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("fence a primary of the old cluster", \.fence),
         Rule("record that a server has nothing abandoned", \.recordClean),
+        Rule("leave a server alone that needs a re-clone", \.leaveHeld),
         Rule("wait until the log has the primary's transactions", \.waitForInheritance),
         Rule("disconnect a replica from the old cluster", \.disconnect),
         Rule("let a replica apply its relay log") { $0.facts.unapplied.intersection($0.extra).isEmpty ? nil : .idle },
@@ -48,6 +49,12 @@ struct ComparisonRules: ServerRuleList {
         return .change(.compared(name, rejoins: rejoins && (facts.persisted != nil || facts.isOffline)))
     }
 
+    /// The server stays uncompared, so that `servers rejoin` cannot end this hold.
+    private var leaveHeld: Action? {
+        let listed = view.settings.recovery?.abandonedGTIDs ?? GTIDSet()
+        return view.settings.needsRecloneAfterRecovery(server) && extra.isSubset(of: listed) ? .idle : nil
+    }
+
     /// The first primary may have the same transactions. The exception is a named server that also lacks transactions of the log: it has
     /// another history, which the log cannot inherit, and it cannot be promoted before its rollback.
     private var waitForInheritance: Action? {
@@ -78,7 +85,7 @@ struct ComparisonRules: ServerRuleList {
             hold.reason =
                 "it has transactions from before the recovery, and the cluster may have others with the same GTIDs: \(reused.brief). "
                 + Remedy(needsCopy: true).hint(at: name)
-            hold.cause = .other
+            (hold.cause, hold.isCompared) = (.other, false)
         } else if server.standing == .held, !server.isHeldForOwnTransactions {
             (hold.reason, hold.cause) = (server.reason, .other)
         }
@@ -102,15 +109,13 @@ extension FailoverDecision {
         guard let recovery = view.settings.recovery else { return GTIDSet() }
         let all = facts.received.subtracting(rolledBackGTIDs(at: server, facts)).subtracting(server.undoing ?? GTIDSet())
         guard view.settings.isUncompared(server.serverUUID) else { return lateTransactions(among: all, of: server, recovery) }
-        // An earlier recovery that this log does not know may have given empty transactions to GTIDs that this server has.
-        let unknown = Generation.firstTransactions(in: recovery.inherited ?? view.log).subtracting(recovery.recovered)
-        guard unknown.subtracting(view.settings.generation.firstTransaction).isSubset(of: facts.received) else {
+        guard !recovery.isForked(facts.received, log: view.log) || isFirstPrimary(server) else {
             return all.subtracting(recovery.recovered)
         }
         guard let inherited = recovery.inherited else { return all.subtracting(view.log) }
         let primary = view.settings.openPrimary
         // The server has followed this generation, for example as a clone, or as a direct replica of the primary.
-        let hasFollowed = view.settings.generation.firstTransaction.isSubset(of: facts.received) && !facts.wasPrimary
+        let hasFollowed = view.settings.generation.firstTransaction.isSubset(of: facts.received)
         var extra = all.subtracting(hasFollowed ? view.log : inherited.union(view.log.committed(at: recovery.continuingUUID)))
         if hasFollowed || primary?.serverUUID == recovery.continuingUUID, let primary {
             extra.subtract(extra.committed(at: primary.serverUUID))
@@ -140,6 +145,12 @@ extension FailoverDecision {
 }
 
 extension FailoverSettings {
+    /// Whether a server is held for abandoned transactions that no rollback can repair.
+    package func needsRecloneAfterRecovery(_ server: RegisteredServer) -> Bool {
+        server.standing == .held && isUncompared(server.serverUUID)
+            && recovery?.abandoned.contains { $0.holder == server.holderName && $0.generation == generation } == true
+    }
+
     /// Why a server must neither serve clients nor be promoted after a recovery, as a clause; nil if it was compared.
     package func reasonToCompare(_ server: RegisteredServer) -> String? {
         isUncompared(server.serverUUID) ? "it has not been compared with the recovered cluster yet" : nil
@@ -158,5 +169,5 @@ extension AbandonedTransactions {
 
 extension RegisteredServer {
     /// Its name as ``AbandonedTransactions/holder``.
-    package var holderName: String { "server \(name)" }
+    fileprivate var holderName: String { "server \(name)" }
 }

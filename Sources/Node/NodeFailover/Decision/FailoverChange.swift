@@ -51,6 +51,8 @@ extension FailoverDecision {
         var surplus: GTIDSet
         var reason: String
         var cause: RegisteredServer.HoldCause
+        /// False if only a re-clone can end the hold.
+        var isCompared: Bool = true
     }
 }
 
@@ -85,7 +87,7 @@ extension FailoverDecision.Change {
         case .abandon(let transactions, let emptied, let hold):
             guard settings.abandon(transactions, emptied: emptied, of: hold?.name, at: now) else { return false }
             guard let hold else { return true }
-            return settings.recordComparison(of: hold.name)
+            return (!hold.isCompared || settings.recordComparison(of: hold.name))
                 && settings.hold(hold.name, because: hold.cause, errant: hold.surplus, reason: hold.reason)
         case .standing(let standing, let name, let errant, let reason, let cause):
             if standing == .held { return settings.hold(name, because: cause, errant: errant, reason: reason) }

@@ -79,7 +79,14 @@ extension FailoverDecision.View {
         if settings.isInheriting { lossRisk = "the recovered cluster has not read all its transactions yet" }
         // A replica may still be connected to a node of the old cluster, or wait for one.
         let former = recovery.formerMembers.members.compactMap { HostPort(parsing: $0.mysqlAddress) }
-        sources.lost.formUnion(Set(former).subtracting(sources.serving + sources.all))
+        // The log does not know the nodes of another recovery from the same past, but only nodes accept this login.
+        let stray = seen.responses.values.compactMap { response in
+            response.facts.channel.flatMap { channel in
+                let isStray = !channel.isConnected || settings.isUncompared(response.facts.serverUUID)
+                return isStray && channel.user == ClusterSettings.serverUser && !sources.all.isEmpty ? channel.source : nil
+            }
+        }
+        sources.lost.formUnion(Set(former + stray).subtracting(sources.serving + sources.all))
     }
 
     private mutating func setPrimaryHealth(of primary: RegisteredServer, from seen: FailoverObservation) {

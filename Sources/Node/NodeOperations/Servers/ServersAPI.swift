@@ -114,6 +114,9 @@ struct ServersAPI: ServersBackend {
             await failover.awaitNewResponse(of: name)
             try observer.serverOverview().requireReadOnly(name)
         }
+        if committed.snapshot.state.settings.failover.needsRecloneAfterRecovery(server) {
+            throw .notUndoable(server, "the recovered cluster may have other transactions with their GTIDs")
+        }
         // The attempt would only take the server away from its readers.
         if server.standing == .held, server.isHeldForOwnTransactions, let later = await failover.transactionAfterErrant(of: server) {
             throw .notUndoable(server, "\(later) was committed later and may depend on them")

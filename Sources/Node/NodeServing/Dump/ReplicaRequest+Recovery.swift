@@ -18,7 +18,10 @@ extension ReplicaRequest {
         guard let held, serverID != 0, !first.isSubset(of: held) else { return nil }
         // The reader's own transactions, and those of its other sources, are not the old cluster's.
         let sources = Set(recovery.sources + failover.servers.map(\.serverUUID)).subtracting([replicaUUID])
-        let ahead = held.subtracting(state.executed)
+        // The log may have other transactions under GTIDs that it has got since the recovery.
+        let continued = state.executed.committed(at: recovery.continuingUUID)
+        let common = recovery.isForked(held, log: state.executed) ? recovery.recovered : recovery.inherited?.union(continued)
+        let ahead = held.subtracting(common ?? state.executed)
         let unknown = sources.reduce(GTIDSet()) { $0.union(ahead.committed(at: $1)) }
         let abandoned = failover.abandoned(atReader: held).union(first.isSubset(of: state.executed) ? unknown : GTIDSet())
         guard abandoned.isEmpty else { return .abandoned(abandoned) }

@@ -93,6 +93,7 @@ extension ServerOverview {
         alerts.append(certificateAlert(server, facts))
         // Its transactions may be the primary's, which the log has yet to read, so nothing shows yet whether they are errant.
         if !isPrimary(server), !isChosen(server), let reason = settings.reasonToCompare(server) {
+            guard server.standing != .held else { return alerts + [suspect] }
             let predicate = "gets no transactions, because \(reason)\(failureSuffix(at: server))"
             let hint = "This ends by itself once the cluster has read the primary's transactions."
             return alerts + [ServerAlert(code: .serverReplication, predicate: predicate, hint: hint), suspect]

@@ -59,9 +59,7 @@ extension ServerOverview {
     private static let orphanSeconds: UInt64 = 86400
 
     private func mayHave(_ transactions: AbandonedTransactions, _ server: RegisteredServer) -> Bool {
-        if settings.isUncompared(server.serverUUID) || !server.unchecked.intersection(transactions.gtids).isEmpty { return true }
-        // GTIDs that the cluster has used again are not unchecked.
-        return server.standing == .held && transactions.holder == server.holderName && !transactions.gtids.isSubset(of: settings.covered)
+        settings.isUncompared(server.serverUUID) || !server.unchecked.intersection(transactions.gtids).isEmpty
     }
 
     /// The server for which a request claims the generation.

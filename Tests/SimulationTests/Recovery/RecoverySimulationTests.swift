@@ -1,0 +1,48 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import NodeFailover
+
+/// Recoveries under faults, one run for each seed. `KINGBUS_SEED=N` repeats one and prints what happened.
+@Suite struct RecoverySimulationTests {
+    private static let environment = ProcessInfo.processInfo.environment
+    private static let seed = environment["KINGBUS_SEED"].flatMap { UInt64($0) }
+    private static let first = environment["KINGBUS_FIRST_SEED"].flatMap { UInt64($0) } ?? 1
+    private static let count =
+        environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (environment["KINGBUS_LONG"] == "1" ? 2000 : runsAllTests ? 300 : 10)
+    /// The number of seeds with which a mutant must be found.
+    private static let mutantSeeds: UInt64 = 500
+
+    @Test func `a replaced cluster never has authority again, and no confirmed commit is lost silently`() {
+        var runs: [RecoverySimulation.Totals] = []
+        var violations = 0
+        for seed in Self.seed.map({ [$0] }) ?? Array(Self.first..<Self.first + Self.count) where violations < 10 {
+            let simulation = RecoverySimulation(seed: seed)
+            let violation = simulation.run()
+            runs.append(simulation.totals)
+            if Self.seed != nil { print(simulation.text.joined(separator: "\n")) }
+            guard let violation else { continue }
+            Issue.record("KINGBUS_SEED=\(seed): \(violation)")
+            violations += 1
+        }
+        func sum(_ value: (RecoverySimulation.Totals) -> Int) -> Int { runs.map(value).reduce(0, +) }
+        print(
+            "\(runs.count) seeds: \(sum(\.recoveries)) recoveries, \(sum(\.automaticClaims)) automatic and \(sum(\.forcedClaims)) forced claims, "
+                + "\(sum(\.holds)) holds, \(sum(\.refusedReaders)) refused readers, \(sum(\.limited)) runs ended at the known limit")
+        guard runs.count >= 300 else { return }
+        let reached = runs.reduce(into: Set<String>()) { $0.formUnion($1.rules) }
+        #expect((RecoveryRules.names + ComparisonRules.names).filter { !reached.contains($0) } == [])
+    }
+
+    @Test(.enabled(if: SimulationTests.runsMutants), arguments: RecoverySabotage.allCases)
+    func `a recovery that is broken on purpose is seen`(sabotage: RecoverySabotage) {
+        for seed in 1...Self.mutantSeeds {
+            if let violation = RecoverySimulation(seed: seed, sabotage: sabotage).run() {
+                print("\(sabotage) is seen with seed \(seed): \(violation)")
+                return
+            }
+        }
+        Issue.record("\(sabotage) is not seen with any seed")
+    }
+}

@@ -1,0 +1,63 @@
+import Common
+import LogFormat
+import MySQLClient
+
+@testable import NodeFailover
+
+/// A ``SimulatedServer`` that several clusters can reach, with its relay log and its generation mark.
+final class SharedServer {
+    typealias Transaction = SimulatedServer.Transaction
+
+    let mysql: SimulatedServer
+    var generation: Generation?
+    /// The transactions that it has received, and not applied yet.
+    var relayLog: [Transaction] = []
+    /// Whether the node from which it replicates has accepted its last connection.
+    var isConnected: Bool = false
+    /// The transactions that were rolled back here. Its binlog still has their rows.
+    var rolledBack: Set<Transaction> = []
+
+    init(number: Int) {
+        mysql = SimulatedServer(number: number)
+        mysql.savesStart = true
+    }
+
+    var name: String { mysql.name }
+    var received: GTIDSet { relayLog.reduce(into: mysql.logged) { $0.insert($1.gtid) } }
+
+    var facts: ObservedServer {
+        var facts = mysql.facts
+        facts.version = "8.4.2"
+        facts.generation = generation
+        var persisted = [ServerMarks.variable: "", facts.name(of: Requirement.semiSyncSwitch): "OFF"]
+        persisted["skip_replica_start"] = facts.variables["skip_replica_start"]
+        facts.persisted = persisted
+        guard mysql.isReplicating else { return facts }
+        facts.channels[0].isConnected = isConnected
+        facts.channels[0].retrieved = relayLog.reduce(into: GTIDSet()) { $0.insert($1.gtid) }
+        return facts
+    }
+
+    func applyRelayLog(limit: Int) {
+        guard mysql.isRunning, mysql.isReplicating else { return relayLog = [] }
+        guard mysql.canApply else { return }
+        mysql.replicate(from: relayLog, limit: limit)
+        // A replica ignores transactions with its own `server_id`.
+        relayLog.removeAll { mysql.executed.contains($0.gtid) || $0.serverID == mysql.serverID }
+    }
+
+    /// Does what `ServerTask.perform(at:)` does at a real server, for the cluster of a generation.
+    func perform(_ task: ServerTask, of claimed: Generation, log: [Transaction]) -> ServerTask.Outcome {
+        let outcome = mysql.perform(task, log: log, answeredAt: nil, nil)
+        guard outcome.failure == nil else { return outcome }
+        switch task {
+        case .markGeneration: generation = claimed
+        case .commitFirstTransaction: mysql.cover(claimed.firstTransaction)
+        case .rollBack(let gtids): rolledBack.formUnion(mysql.changes(in: gtids))
+        case .resetBinlog: rolledBack = []
+        case .stopReplication: relayLog = []
+        default: break
+        }
+        return outcome
+    }
+}
