@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Job
+import LogFormat
 
 /// The part of the plan for the nodes. A new one votes before an old one is removed, and only one is replaced at a time.
 extension ApplyPlan {
