@@ -17,7 +17,7 @@ extension IntegrationTests {
             try await server.execute(numbers.map { "INSERT INTO safe.t VALUES (\($0), 0);" }.joined())
             let admin = nodes.map(\.adminURL).joined(separator: ",")
             let executed = try await server.executedGTIDSet()
-            try await Control.succeed(["wait", "--gtid", executed, "--for", "archive", "--timeout", "110s", "--admin", admin]) {
+            _ = try await Control.succeed(["wait", "--gtid", executed, "--for", "archive", "--timeout", "110s", "--admin", admin]) {
                 try await Command.run(try Repository.program("kingbus-ctl"), $0)
             }
         }
@@ -65,7 +65,8 @@ extension IntegrationTests {
             // Archiving goes on by itself, and the tools need no timeline in the URL.
             try await commit(13...14, at: site["db2"], through: [node])
             let read = try await Command.succeed(try Repository.program("binlog-inspect"), ["--verify", place.url] + place.options)
-            #expect(read.errors.isEmpty && read.text.contains(try await site["db2"].value("SELECT @@server_uuid") ?? "?"), "\(read.errors)")
+            let uuid = try await site["db2"].value("SELECT @@server_uuid")
+            #expect(read.errors.isEmpty && read.text.contains(uuid), "\(read.errors)")
         }
 
         @Test("a restored node waits beside the old cluster, and the old leader later finds its replacement in the archive")
