@@ -78,7 +78,7 @@ struct BackupCommand: AsyncParsableCommand {
             table.add(["last entry", "\(result.recovered.lastIndex)"])
             table.add(["transactions", Wording.set(gtids)])
             if let url = result.recovered.state?.settings.archive?.url {
-                table.add(["archive", "\(url) is not copied; archiving is paused in a cluster started from this backup"])
+                table.add(["archive", "\(url) is not copied; a cluster started from this backup begins with archiving paused"])
             }
             StandardStreams.write(Array(table.text.utf8))
         }
