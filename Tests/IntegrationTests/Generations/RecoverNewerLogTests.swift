@@ -115,6 +115,8 @@ extension IntegrationTests {
             let id = TimelineID(beganAt: WrittenArchive.timeline.beganAt + 1, random: 1)
             try archive.store.write(Timeline(id: id, clusterID: SourceID(high: 1, low: 2), firstIndex: 1, ancestors: []))
             try expect(node, through: 9, after: try await recover(node))
+            try FileManager.default.removeItem(atPath: node.path)
+            try expect(node, through: 9, after: try await recover(node, "--from-archive", place.url, "--name", "n1"))
         }
 
         @Test func `a gap in the newest uploads needs --force, which takes what is before it`() async throws {

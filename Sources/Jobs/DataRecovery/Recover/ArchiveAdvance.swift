@@ -21,8 +21,8 @@ struct ArchiveAdvance: Sendable {
     let transfer: Transfer
 
     /// Reads the end of the archive for a directory without a usable log.
-    init(restoring store: ArchiveStore, isAfterHole: Bool) throws(ToolError) {
-        (cluster, transfer) = (try LostCluster(in: store, isAfterHole: isAfterHole), .restore)
+    init(restoring timeline: Timeline, in store: ArchiveStore, isAfterHole: Bool) throws(ToolError) {
+        (cluster, transfer) = (try LostCluster(in: store, timeline: timeline, isAfterHole: isAfterHole), .restore)
     }
 
     /// Compares the archive with a node's log. The archive has only committed entries, so it wins over the node's uncommitted ones. If two

@@ -98,8 +98,8 @@ package struct RecoverPlan: Sendable {
         url.timeline = nil
         do { seen = max(seen, try store.newestTimeline()?.generation ?? .first) } catch { throw ToolError(error) }
         var finding = Finding(url: "\(url)", credentials: credentials, hidden: [])
+        let timeline = try timeline(in: store)
         if let node, !node.isBeingReplaced {
-            let timeline = try timeline(in: store)
             guard timeline.clusterID == node.state.clusterID else {
                 throw ToolError(
                     .usage, file: finding.url,
@@ -107,7 +107,7 @@ package struct RecoverPlan: Sendable {
             }
             finding.advance = try ArchiveAdvance(of: timeline, in: store, over: node, for: request)
         } else {
-            finding.advance = try ArchiveAdvance(restoring: store, isAfterHole: request.isAfterHole)
+            finding.advance = try ArchiveAdvance(restoring: timeline, in: store, isAfterHole: request.isAfterHole)
         }
         if let advance = finding.advance {
             finding.hidden = advance.cluster.hidden
