@@ -78,6 +78,7 @@ extension IntegrationTests {
         @Test("commits that only the old cluster had are listed, stop their readers, and are rolled back only with consent")
         func abandoned() async throws {
             let site = try await Site.forFailover(layout: .loopback)
+            let reader = try await MySQLServer.start("reader")
             let (db1, db2, node) = (site["db1"], site["db2"], site.cluster["n3"])
             try await site.commit(1...1, at: "db1")
             try await site.settle()
@@ -91,8 +92,16 @@ extension IntegrationTests {
             await db1.kill()
             try await db2.start()
             try await site.recoverBackupNode()
+            // This replica has the old cluster's GTIDs, and connects before the cluster knows whether it will get them.
+            try await reader.execute("SET GLOBAL gtid_purged = '\(later.gtids)'")
+            try await reader.replicate(fromPort: node.mysqlPort, as: site.account, retries: 3)
+            try await node.waitToReport("the replica") { !$0.replicas.isEmpty }
             try await site.followAdvice(to: "db2")
             try await site.commit(4...4, at: "db2")
+            let problems = try await site.waitFor("the replica to stop", reader.replicationProblems) { !$0.isEmpty }
+            #expect("\(problems)".contains("1236") && "\(problems)".contains(abandoned), "\(problems)")
+            #expect(try await reader.executedGTIDSet() == later.gtids)
+            await reader.kill()
 
             func expectReaders() async throws {
                 let foreign = "aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1-9"

@@ -39,25 +39,31 @@ import Testing
         return state
     }
 
+    private func request(_ held: String, uuid: String = other, serverID: UInt32 = 9, _ stage: Stage) throws -> ReplicaRequest {
+        var request = ReplicaRequest(
+            start: .gtids(try GTIDSet(parsing: held)), serverID: serverID, isNonBlocking: false, wantsHeartbeatV2: true,
+            announcedChecksum: .crc32, replicaUUID: uuid)
+        request.postponeCheck(afterRecoveryOf: try state(stage))
+        return request
+    }
+
     private func refusal(_ held: String, uuid: String = other, serverID: UInt32 = 9, _ stage: Stage) throws -> DumpFailure? {
-        try ReplicaRequest(
-            start: .gtids(GTIDSet(parsing: held)), serverID: serverID, isNonBlocking: false, wantsHeartbeatV2: true,
-            announcedChecksum: .crc32, replicaUUID: uuid
-        ).refusal(afterRecoveryOf: state(stage))
+        try request(held, uuid: uuid, serverID: serverID, stage).refusal(afterRecoveryOf: state(stage))
     }
 
     @Test(arguments: [Stage.waiting, .claimed, .inherited, .covered])
     func `ordinary readers are always served`(stage: Stage) throws {
         for held in ["", "\(Self.db1):1-5", "\(Self.db1):1-3,\(Self.other):1-99", "\(Self.db1):1-8,\(Self.generation.firstTransaction)"] {
-            #expect(try refusal(held, stage) == nil, "\(held)")
+            #expect(try refusal(held, stage) == nil && request(held, stage).checkedAgainAt == nil, "\(held)")
         }
         #expect(try refusal("\(Self.db1):1-999", serverID: 0, stage) == nil)
     }
 
     @Test(arguments: [(Stage.waiting, true), (.claimed, true), (.inherited, false), (.covered, false)])
     func `a reader that is ahead waits until the log has all that it will get, and then gets the list`(stage: Stage, waits: Bool) throws {
-        let failure = try #require(try refusal("\(Self.db1):1-7", stage))
-        #expect(failure.isTemporary == waits && failure.packet.message.contains("\(Self.db1):6-7") == !waits)
+        #expect(try request("\(Self.db1):1-7", stage).checkedAgainAt == (waits ? Self.generation.firstTransaction : nil))
+        let failure = try refusal("\(Self.db1):1-7", stage)
+        #expect(failure.map { !$0.isTemporary && $0.packet.message.hasSuffix("\(Self.db1):6-7") } == (waits ? nil : true))
     }
 
     @Test func `a registered server retries until it is compared`() throws {

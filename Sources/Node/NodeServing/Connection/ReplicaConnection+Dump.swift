@@ -55,20 +55,22 @@ extension ReplicaConnection {
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {
         if service.sendsOn(request) { return refuse(request, .isolated, context) }
-        guard let failure = request.refusal(afterRecoveryOf: service.committed.snapshot.state) else {
-            return checkPlace(of: request, context)
-        }
+        checkRecovery(of: request, isCaughtUp: nil, context)
+    }
+
+    /// - Parameter isCaughtUp: nil until this node has asked the cluster for that.
+    private func checkRecovery(of asked: ReplicaRequest, isCaughtUp: Bool?, _ context: ChannelHandlerContext) {
+        let state = service.committed.snapshot.state
+        var request = asked
+        request.postponeCheck(afterRecoveryOf: state)
+        guard let failure = request.refusal(afterRecoveryOf: state) else { return checkPlace(of: request, context) }
         guard !failure.isTemporary else { return refuse(request, failure, context) }
         // This error stops the reader for good, so it must not result from this node's lag.
-        let isCaughtUp = Reloadable(false)
-        let resume = suspend(context) { [self] in
-            guard let failure = request.refusal(afterRecoveryOf: service.committed.snapshot.state) else {
-                return checkPlace(of: request, context)
-            }
-            refuse(request, isCaughtUp.value ? failure : .isolated, context)
-        }
+        if let isCaughtUp { return refuse(request, isCaughtUp ? failure : .isolated, context) }
+        let outcome = Reloadable(false)
+        let resume = suspend(context) { [self] in checkRecovery(of: asked, isCaughtUp: outcome.value, context) }
         service.whenCaughtUp {
-            isCaughtUp.set($0)
+            outcome.set($0)
             resume()
         }
     }

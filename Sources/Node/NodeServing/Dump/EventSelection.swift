@@ -82,6 +82,7 @@ final class EventSelection {
                 isAtEnd = true
                 return false
             }
+            if request.checkedAgainAt?.contains(gtid) == true { throw DumpFailure.recovered }
             cursor.walked.insert(gtid)
             guard hasReached else { return false }
             if case .gtids(let held) = request.start { isSkippingTransaction = held.contains(gtid) }

@@ -14,16 +14,29 @@ extension ReplicaRequest {
         guard !failover.servers.contains(where: { $0.serverUUID == replicaUUID }) else {
             return failover.awaitsClaim || failover.isUncompared(replicaUUID) ? .uncompared : nil
         }
-        let first = recovery.generation.firstTransaction
         // A tool without a server_id keeps no state. Its GTID set only selects transactions.
-        guard let held, serverID != 0, !first.isSubset(of: held) else { return nil }
-        // The reader's own transactions, and those of its other sources, are not the old cluster's.
-        let sources = Set(recovery.sources + failover.servers.map(\.serverUUID)).subtracting([replicaUUID])
+        guard let held, serverID != 0 else { return nil }
+        let isSettled = recovery.generation.firstTransaction.isSubset(of: state.executed)
+        let abandoned = failover.abandoned(atReader: held).union(isSettled ? transactionsOfOldCluster(beyond: state) : GTIDSet())
+        return abandoned.isEmpty ? nil : .abandoned(abandoned)
+    }
+
+    /// Sets ``checkedAgainAt`` if the log may still get the reader's last transactions from the primary. Such a reader is not refused
+    /// meanwhile, because a replica stops for good after a few refusals.
+    mutating func postponeCheck(afterRecoveryOf state: LogState) {
+        guard serverID != 0, let first = state.settings.failover.recovery?.generation.firstTransaction, !first.isSubset(of: state.executed),
+            !transactionsOfOldCluster(beyond: state).isEmpty
+        else { return }
+        checkedAgainAt = first
+    }
+
+    /// The reader's transactions that the log lacks, unless it has followed this generation. Its own transactions, and those of its other
+    /// sources, do not count.
+    private func transactionsOfOldCluster(beyond state: LogState) -> GTIDSet {
+        let failover = state.settings.failover
+        guard let held, let recovery = failover.recovery, !recovery.generation.firstTransaction.isSubset(of: held) else { return GTIDSet() }
         let ahead = held.subtracting(state.executed)
-        let unknown = sources.reduce(GTIDSet()) { $0.union(ahead.committed(at: $1)) }
-        let abandoned = failover.abandoned(atReader: held).union(first.isSubset(of: state.executed) ? unknown : GTIDSet())
-        guard abandoned.isEmpty else { return .abandoned(abandoned) }
-        // The log may still get these transactions from the primary.
-        return failover.isInheriting && !unknown.isEmpty ? .aheadOfRecovery : nil
+        return Set(recovery.sources + failover.servers.map(\.serverUUID)).subtracting([replicaUUID])
+            .reduce(GTIDSet()) { $0.union(ahead.committed(at: $1)) }
     }
 }

@@ -91,8 +91,7 @@ struct DumpFailure: Error, CustomStringConvertible {
     static let unchecked = elsewhere(
         "This server may have transactions that were rolled back on another server, and Kingbus has yet to check it.")
     static let uncompared = elsewhere("The cluster was recovered, and has yet to compare this server with its log.")
-    static let aheadOfRecovery = elsewhere(
-        "The cluster is being recovered, and does not have all transactions of the client yet; try again later.")
+    static let recovered = elsewhere("The cluster has completed its recovery, and must check the client's GTIDs; connect again.")
     static let unknownFile = fatal("Could not find first log file name in binary log index file")
     /// Expanded events have other lengths than the file's. A reader that adds them up would save a wrong position, and later continue
     /// there.
