@@ -61,8 +61,8 @@ extension IntegrationTests {
             }
             let shown = try await Command.succeed(
                 try Repository.program("binlog-inspect"), kept.sorted().map { "\(n1.dataDirectory)/abandoned/\($0)" })
-            #expect(
-                shown.text.contains("safe") && shown.text.contains(try #require(abandoned.split(separator: ":").first)), "\(shown.text)")
+            let source = try #require(abandoned.split(separator: ":").first)
+            #expect(shown.text.contains("safe") && shown.text.contains(source), "\(shown.text)")
             // The restarted process still handles signals, and its next start is an ordinary one.
             #expect(try await n1.stop() == .code(0))
             try await n1.start()
