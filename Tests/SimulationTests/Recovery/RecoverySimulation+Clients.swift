@@ -1,10 +1,12 @@
 import ClusterAPI
 import Common
 import LogFormat
+import MySQLClient
 import NIOCore
 import NodeBase
 import NodeConsensus
 
+@testable import NodeFailover
 @testable import NodeServing
 @testable import NodeStatus
 @testable import Proxy

@@ -69,7 +69,8 @@ final class RecoverySimulation {
         random = SeededGenerator(seed: seed)
         hasArchive = !seed.isMultiple(of: 3)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SharedServer.init)
-        var state = LogState(clusterID: .zero, serverID: 1, serverUUID: .zero, membership: Membership(), settings: ClusterSettings())
+        var state = LogState(
+            clusterID: .zero, serverID: 1, serverUUID: .zero, membership: Membership(), settings: ClusterSettings(segmentSize: 1 << 20))
         state.settings.raiseFeatureLevel(to: .supported)
         for server in servers.map(\.mysql) {
             let url = "mysql://k@\(server.name):3306"
