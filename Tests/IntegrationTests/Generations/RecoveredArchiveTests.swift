@@ -38,7 +38,7 @@ extension IntegrationTests {
             let recover = ["recover", "--force-new-cluster", node.dataDirectory, "--yes"]
             let withSecret = recover + ["--secret-file", cluster.secretFile]
             let noSecret = try await Command.run(ctl, recover)
-            #expect(noSecret.status == .code(1) && noSecret.errors.contains("--secret-file"), "\(noSecret.errors)")
+            #expect(noSecret.status == .code(65) && noSecret.errors.contains("--secret-file"), "\(noSecret.errors)")
             let path = try #require(place.path)
             try FileManager.default.moveItem(atPath: path, toPath: path + ".unmounted")
             let unmounted = try await Command.run(ctl, withSecret)
