@@ -161,7 +161,7 @@ let package = Package(
         // Writes the log to the archive, and opens the archive for the other parts.
         module(
             "NodeArchive", in: "Sources/Node",
-            ["Archive", "Common", "LogFormat", "LogStore", "NodeBase", "NodeConsensus", "ObjectStore", logging, nioCore]),
+            ["Archive", "Common", "LogFormat", "LogStore", "MySQLClient", "NodeBase", "NodeConsensus", "ObjectStore", logging, nioCore]),
         // The MySQL port: connections, dumps, binlog files and SQL.
         module(
             "NodeServing", in: "Sources/Node",

@@ -136,6 +136,21 @@ extension IntegrationTests {
             }
         }
 
+        @Test("a node that is started from a backup with --force-new-cluster reads S3 with the credentials and the key in its log")
+        func forcedFromS3() async throws {
+            let archived = try await Site.withArchive(place: try await ArchivePlace(try await TestStore.s3OrFolder()).encrypted())
+            try await archived.waitUntilArchived()
+            let node = try NodeProcess(
+                "n1", upstreamPort: nil, as: account, flags: ["--secret-file", archived.cluster.secretFile, "--force-new-cluster"])
+            try await control(["backup", archived.node.dataDirectory, node.dataDirectory])
+            try await archived.write(megabytes: 3)
+            let executed = try await archived.waitUntilArchived()
+            await archived.stop()
+            try node.launch()
+            try await node.waitToReport("the archived transactions") { $0.executedGTIDSet == executed }
+            #expect(!FileManager.default.fileExists(atPath: "\(node.dataDirectory)/abandoned"))
+        }
+
         @Test("a detached copy beside the running cluster is a source for pitr, and touches neither the primary nor the archive")
         func detached() async throws {
             async let starting = MySQLServer.start("spare")

@@ -80,11 +80,16 @@ extension IntegrationTests {
             let written = try recorded()
             let old = try written.store.timeline(WrittenArchive.timeline)
             let index = try written.store.list(SegmentName.self, in: old.id)[3].name.firstIndex
-            try written.store.write(
-                Timeline(
-                    id: TimelineID(beganAt: 1_700_000_001, random: 2), clusterID: old.clusterID, firstIndex: index, ancestors: old.lineage))
+            let newest = TimelineID(beganAt: 1_700_000_001, random: 2)
+            try written.store.write(Timeline(id: newest, clusterID: old.clusterID, firstIndex: index, ancestors: old.lineage))
             let inspected = try await written.run("binlog-inspect", written.place.url)
-            for (result, words) in [(inspected, "does not include"), (try await restore(written).result, "is missing")] {
+            // Without a name, recover passes over a timeline that has no uploads.
+            let recover = [
+                "recover", written.directory.folder.path("restored"), "--name", "r1", "--dry-run", "--output", "json", "--from-archive",
+            ]
+            #expect(try await written.run("kingbus-ctl", recover + [written.place.url]).text.contains(#""gtid_set":"\#(source):1-15""#))
+            let named = try await written.run("kingbus-ctl", recover + ["\(written.place.url)?timeline=\(newest)"])
+            for (result, words) in [(inspected, "does not include"), (named, "is missing")] {
                 #expect(result.errors.contains("\(words) \(source):10-15 in the timeline \(old.id)"), "\(result.errors)")
             }
         }

@@ -69,26 +69,33 @@ extension IntegrationTests {
             #expect(read.errors.isEmpty && read.text.contains(uuid), "\(read.errors)")
         }
 
-        @Test("a restored node waits beside the old cluster, and the old leader later finds its replacement in the archive")
+        @Test("a restored node waits after later uploads, and the old leader later finds its replacement in the archive")
         func replacedThroughArchive() async throws {
             let (site, place) = try await start()
             let (cluster, ctl) = (site.cluster, try Repository.program("kingbus-ctl"))
             try await commit(1...2, at: site["db1"], through: cluster.nodes)
             let node = try NodeProcess("r1", upstreamPort: nil, as: site.account, flags: ["--secret-file", cluster.secretFile])
-            try await Command.succeed(
-                ctl, ["recover", "--from-archive", place.url, node.dataDirectory, "--name", "r1", "--yes"] + place.options)
-            try await node.start()
+            let recover = ["recover", "--from-archive", place.url, node.dataDirectory, "--name", "r1", "--yes"] + place.options
+            try await Command.succeed(ctl, recover)
+            // The uploads end before the node starts. The store's times are whole seconds.
+            let (recoveredAt, pieces) = (Date(), { place.files(containing: "/tail/") })
             var last = 2
-            try await eventually("the restored node to see an upload") {
+            try await eventually("an upload in a later second") {
                 last += 1
                 try await commit(last...last, at: site["db1"], through: cluster.nodes)
-                return try await node.report().alerts.contains {
-                    $0.code == "recovery_waits" && $0.message.contains("uploading to the archive")
-                }
+                let times = try pieces().compactMap { try FileManager.default.attributesOfItem(atPath: $0)[.modificationDate] as? Date }
+                return times.contains { $0 > recoveredAt + 1 }
             }
-            #expect(place.files(containing: "timeline.json").count <= 1)
-
             await cluster.kill(NodeCluster.names)
+            try node.launch()
+            try await node.waitToReport("the upload") { report in
+                report.alerts.contains { $0.code == "recovery_waits" && $0.message.contains("has uploaded to the archive") }
+            }
+
+            // The same command takes the later uploads, and then nothing is in the way.
+            try await node.stop()
+            #expect(try await Command.succeed(ctl, recover).text.contains(/from archive +\S+:\d+/))
+            try node.launch()
             try await node.waitToReport("that it acknowledges commits") { $0.upstream.semiSync }
             try await commit(last + 1...last + 2, at: site["db1"], through: [node])
 

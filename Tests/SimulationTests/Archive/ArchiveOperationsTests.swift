@@ -111,7 +111,7 @@ import Testing
         try register(at: copy, .waiting)
         try pass(30)
         let (old, new) = (try archiver(first).generations, try archiver(copy).generations)
-        #expect(new.signsOfLife == ["another cluster is uploading to the archive"] && old.replacement == nil)
+        #expect(new.signsOfLife == ["another cluster has uploaded to the archive since the recovery"] && old.replacement == nil)
         #expect(try refusal { try operations(copy).resume(force: true) } == .awaitsClaim)
         #expect(try refusal { try operations(copy).set(order { $0.isNew = true }) } == .awaitsClaim)
         #expect(try settings(copy).pause == .newCluster)

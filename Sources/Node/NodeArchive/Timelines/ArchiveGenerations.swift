@@ -2,6 +2,7 @@ import Archive
 import Common
 import LogFormat
 import Logging
+import MySQLClient
 import NodeConsensus
 import ObjectStore
 
@@ -11,8 +12,6 @@ import ObjectStore
 struct ArchiveGenerations {
     /// A recovered cluster watches for only ten seconds, and a sign of life must be repeated.
     private static let watchMilliseconds: UInt64 = 2000
-    /// An upload counts as a sign of life for so many upload intervals.
-    private static let signIntervals: UInt64 = 2
     /// The pause between two comparisons with the replaced timelines. It doubles from the first value to the second, because a replaced
     /// cluster stops soon, and a comparison may read a whole segment.
     private static let comparisonMilliseconds: ClosedRange<UInt64> = 2000...3_600_000
@@ -22,8 +21,8 @@ struct ArchiveGenerations {
     private var timelines: [TimelineID: Timeline] = [:]
     /// The descriptions of other clusters.
     private var foreign: Set<TimelineID> = []
-    /// When the newest timeline got its last object, and the uptime at which that was seen to change.
-    private var upload: (timeline: TimelineID, writtenAt: UInt64?, seenAt: UInt64?)?
+    /// The newest timeline at the first look, and when it had got its last object.
+    private var firstSeen: (timeline: TimelineID, writtenAt: UInt64?)?
     private var comparisonPause: UInt64 = Self.comparisonMilliseconds.lowerBound
     /// What each replaced timeline had beyond the log when it was last read, and when it had got its last object.
     private var branches: [TimelineID: (gtids: GTIDSet, writtenAt: UInt64?)] = [:]
@@ -40,12 +39,15 @@ struct ArchiveGenerations {
         try list(archive)
         guard let newest else { return settings.intervalMilliseconds }
         if newest.generation > host.generation { host.generations.record(newest.generation, at: "the archive") }
-        guard host.snapshot.state.settings.failover.awaitsClaim else { return settings.intervalMilliseconds }
+        guard let recovery = host.snapshot.state.settings.failover.recovery, recovery.stage == .waiting else {
+            return settings.intervalMilliseconds
+        }
         let writtenAt = try archive.lastWrittenAt(newest.id)
-        let hasChanged = upload.map { ($0.timeline, $0.writtenAt) != (newest.id, writtenAt) } ?? false
-        upload = (newest.id, writtenAt, hasChanged ? host.uptime : upload?.seenAt)
-        if let seenAt = upload?.seenAt, host.uptime - seenAt <= Self.signIntervals * settings.intervalMilliseconds {
-            host.generations.recordSignOfLife("another cluster is uploading to the archive")
+        let first = firstSeen ?? (newest.id, writtenAt)
+        firstSeen = first
+        // The upload interval may be longer than the watch. The change shows an upload even if the store's clock is behind.
+        if writtenAt ?? 0 > recovery.generation.time || first != (newest.id, writtenAt) {
+            host.generations.recordSignOfLife("another cluster has uploaded to the archive since the recovery")
         }
         return Self.watchMilliseconds
     }
@@ -79,16 +81,21 @@ struct ArchiveGenerations {
     ///
     /// - Returns: the milliseconds until the next call.
     mutating func reportAbandoned(in archive: ArchiveStore) throws(ArchiveError) -> UInt64 {
-        let state = host.snapshot.state
+        var state = host.snapshot.state
         guard let recovery = state.settings.failover.recovery else { return Self.comparisonMilliseconds.upperBound }
+        // A GTID that the log has got later may stand for another transaction.
+        if let inherited = recovery.inherited { state.executed = inherited.union(state.executed.committed(at: recovery.continuingUUID)) }
         try list(archive)
         let replaced = timelines.values.filter { $0.generation >= recovery.former && $0.generation < recovery.generation }
         for id in Dictionary(grouping: replaced, by: \.generation).values.compactMap({ $0.map(\.id).max() }).sorted() {
             let writtenAt = try archive.lastWrittenAt(id)
             // The store's times are whole seconds, so the first comparisons do not trust them.
             if branches[id] == nil || branches[id]?.writtenAt != writtenAt || comparisonPause <= 2 * Self.watchMilliseconds {
-                let hidden = try KeptTransactions(through: state).hidden(of: [id], in: archive).first
-                branches[id] = ((try? hidden?.gtids.get()) ?? GTIDSet(), writtenAt)
+                switch try KeptTransactions(through: state).hidden(of: [id], in: archive).first?.gtids ?? .success(GTIDSet()) {
+                case .success(let gtids): branches[id] = (gtids, writtenAt)
+                case .failure(let error):
+                    session.logger.warning("the replaced timeline \(id) cannot be checked for abandoned transactions: \(error)")
+                }
             }
             var url = archive.store.url
             url.timeline = id.description
