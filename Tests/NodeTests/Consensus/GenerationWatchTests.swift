@@ -20,7 +20,7 @@ import Testing
         return LogState(clusterID: id, serverID: 1, serverUUID: id, membership: Membership(), settings: settings)
     }
 
-    private func watch(_ state: LogState, secret: UInt8 = 1, isMember: Bool = true) -> GenerationWatch {
+    private func makeWatch(_ state: LogState, secret: UInt8 = 1, isMember: Bool = true) -> GenerationWatch {
         let watch = GenerationWatch(sealer: Sealer(key: [UInt8](repeating: secret, count: Sealer.keyBytes)))
         watch.follow(latest: state, committed: state, isMember: isMember)
         return watch
@@ -28,7 +28,7 @@ import Testing
 
     @Test(arguments: [Recovery.Stage.waiting, .claimed])
     func `only a generation above the one in the log replaces a member, and for good`(stage: Recovery.Stage) {
-        let watch = watch(state(Self.older, stage))
+        let watch = makeWatch(state(Self.older, stage))
         for generation in [.first, Self.older] { watch.record(generation, at: "server db1") }
         #expect(watch.replacement == nil && watch.awaitsClaim == (stage == .waiting))
         watch.record(Self.newer, at: "server db2")
@@ -39,7 +39,7 @@ import Testing
 
     @Test(arguments: [true, false])
     func `a joining node judges only when it has read the entry that added it`(joinsNewCluster: Bool) {
-        let watch = watch(state(), isMember: false)
+        let watch = makeWatch(state(), isMember: false)
         watch.record(Self.newer, at: "server db2")
         #expect(watch.replacement == nil && watch.token == nil)
         let end = state(joinsNewCluster ? Self.newer : Self.older)
@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test func `a copy that gives up its recovery is not replaced by what it saw at the servers`() {
-        let watch = watch(state(Self.newer, .waiting))
+        let watch = makeWatch(state(Self.newer, .waiting))
         watch.record(Self.older, at: "server db1")
         watch.follow(latest: state(.first), committed: state(.first), isMember: true)
         #expect(watch.replacement == nil)
@@ -56,11 +56,11 @@ import Testing
 
     @Test func `a proxy's token counts only with a signature of this cluster's secret, id and generation`() throws {
         func token(secret: UInt8 = 1, cluster: UInt64 = 1) throws -> String {
-            let replaced = watch(state(cluster: cluster), secret: secret)
+            let replaced = makeWatch(state(cluster: cluster), secret: secret)
             replaced.record(Self.older, at: "server db1")
             return try #require(replaced.token)
         }
-        let watch = watch(state())
+        let watch = makeWatch(state())
         let raised = try token().replacing("\(Self.older)", with: "\(Self.newer)")
         for wrong in ["", ".", "\(Self.older)", "\(Self.older).", raised, try token(secret: 2), try token(cluster: 2)] {
             watch.record(signed: wrong, at: "proxy app1")
