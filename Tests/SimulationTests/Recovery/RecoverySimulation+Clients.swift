@@ -95,10 +95,9 @@ extension RecoverySimulation {
 
     // MARK: - The reader
 
-    func refusal(of held: GTIDSet, uuid: String, at cluster: SimulatedCluster) -> DumpFailure? {
+    func request(of held: GTIDSet, uuid: String) -> ReplicaRequest {
         ReplicaRequest(
-            start: .gtids(held), serverID: 9, isNonBlocking: false, wantsHeartbeatV2: true, announcedChecksum: .crc32, replicaUUID: uuid
-        ).refusal(afterRecoveryOf: cluster.contents.state)
+            start: .gtids(held), serverID: 9, isNonBlocking: false, wantsHeartbeatV2: true, announcedChecksum: .crc32, replicaUUID: uuid)
     }
 
     func read() {
@@ -106,13 +105,16 @@ extension RecoverySimulation {
         guard let cluster = pick(clusters.filter { $0.isRunning && !$0.isReplaced && $0.failover.generation >= reader.generation }) else {
             return
         }
-        if let failure = refusal(of: reader.held, uuid: "reader", at: cluster) {
+        var request = request(of: reader.held, uuid: "reader")
+        if let failure = request.refusal(afterRecoveryOf: cluster.contents.state) {
             guard !failure.isTemporary else { return }
             note("\(cluster.name) refuses the reader, which has \(reader.held)")
             checkRefusalOfReader(at: cluster)
             totals.refusedReaders += 1
             return reader = SimulatedReader(generation: cluster.failover.generation)
         }
+        request.postponeCheck(afterRecoveryOf: cluster.contents.state)
+        guard request.checkedAgainAt == nil else { return }
         let new = cluster.contents.log.filter { !reader.held.contains($0.gtid) }
         guard !new.isEmpty else { return }
         checkReader(at: cluster)

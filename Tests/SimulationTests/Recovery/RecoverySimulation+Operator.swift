@@ -234,7 +234,7 @@ extension RecoverySimulation {
         cluster.commit(at: now) { settings in
             guard settings.unregister(new.name) else { return false }
             settings.register(new, at: wallClock)
-            return true
+            return settings.recordComparison(of: new.name)
         }
     }
 

@@ -5,6 +5,7 @@ import NIOCore
 import TestSupport
 
 @testable import NodeFailover
+@testable import NodeServing
 
 /// One run of several clusters that share MySQL servers, because an operator recovers from any past, with any clock.
 ///
@@ -147,7 +148,9 @@ final class RecoverySimulation {
             !cluster.isReplaced, reaches(server.name, cluster.name), let known = cluster.failover[server.name]
         else { return }
         let held = server.received
-        guard refusal(of: held, uuid: known.serverUUID, at: cluster) == nil, known.unchecked.intersection(held).isEmpty else { return }
+        guard request(of: held, uuid: known.serverUUID).refusal(afterRecoveryOf: cluster.contents.state) == nil,
+            known.unchecked.intersection(held).isEmpty
+        else { return }
         let isChosen = cluster.failover.state(of: known) == .chosen && known.standing != .left
         guard known.standing == .member || held.subtracting(isChosen ? known.surplus : GTIDSet()).isSubset(of: cluster.executed) else {
             return mysql.isReplicating = false

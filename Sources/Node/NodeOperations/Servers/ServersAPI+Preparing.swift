@@ -93,9 +93,11 @@ extension ServersAPI: HandoverBackend {
             try await proposer.change { $0.remember(inventory.record(of: takeover.tuning.map(\.name)), of: inventory.facts.serverUUID) }
         }
         if role == .copy { try await startSyncing(inventory, admission) }
-        // The nodes refuse a held server that has more than they have, as after a FLUSH, and one with unchecked GTIDs. The copy has ended the
-        // reason for that.
-        let isRefused = settings.failover[name].map { $0.standing != .member || !$0.unchecked.isEmpty } == true
+        // The nodes refuse a held server that has more than they have, as after a FLUSH, one with unchecked GTIDs, and an uncompared
+        // one. The copy has ended the reason for that.
+        let isRefused =
+            settings.failover[name].map { $0.standing != .member || !$0.unchecked.isEmpty || settings.failover.isUncompared($0.serverUUID) }
+            == true
         if role == .copy, inventory.facts.hasUnfinishedCopy, isRefused {
             try await replace(with: admission.server, keepsMaintenance: true)
         }
@@ -313,6 +315,7 @@ extension ServersAPI: HandoverBackend {
                 throw AdminError.isPrimary(server.name)
             }
             settings.register(server, at: UnixTime.now.seconds)
+            _ = settings.recordComparison(of: server.name)
             if keepsMaintenance, let maintenance { settings.failover.begin(maintenance) }
         }
     }
