@@ -39,18 +39,31 @@ package struct FormerMemberCall: Codable, Hashable, Sendable {
     private var gtids: String?
     private var former: String
     private var forkIndex: UInt64
+    /// The caller's log and archive may lack entries before this one, although its retention settings would keep them.
+    package private(set) var completeFrom: UInt64
     /// Whether an operator adds the node to the caller's cluster.
     package private(set) var admits: Bool
 
-    /// - Parameter state: the caller's committed log.
-    package init(_ state: LogState, admits: Bool = false) {
+    /// - Parameters:
+    ///   - state: the caller's committed log.
+    ///   - firstIndex: where that log begins.
+    package init(_ state: LogState, from firstIndex: UInt64, admits: Bool = false) {
         let failover = state.settings.failover
-        // The log has only empty transactions for abandoned GTIDs.
-        let text = "\(state.executed.subtracting(failover.recovery?.abandonedGTIDs ?? GTIDSet()))"
+        let text = "\(Self.sharedTransactions(of: state))"
+        // Without an archive, the log was not restored from one, and lacks only what the retention settings have given up.
+        completeFrom =
+            state.settings.archive.map { $0.holes.isEmpty ? state.settings.firstReadable(withLogFrom: firstIndex) : firstIndex } ?? 0
         generation = "\(failover.generation)"
         former = "\(failover.recovery?.former ?? .first)"
         gtids = failover.awaitsClaim || text.utf8.count > Self.maxGTIDBytes ? nil : text
         (forkIndex, self.admits) = (failover.recovery?.forkIndex ?? 0, admits)
+    }
+
+    /// The transactions that mean the same in this log and in that of the old cluster. Later GTIDs may be empty, or used again.
+    private static func sharedTransactions(of state: LogState) -> GTIDSet {
+        guard let recovery = state.settings.failover.recovery else { return state.executed }
+        let shared = recovery.inherited?.union(state.executed.committed(at: recovery.continuingUUID)) ?? state.executed
+        return shared.subtracting(recovery.abandonedGTIDs).subtracting(state.lost)
     }
 
     /// Nil if the bytes are not a call.

@@ -80,6 +80,7 @@ package struct BypassPlan: Sendable {
             throw .noPrimary(servers)
         }
         try check(primary: facts)
+        for other in rest where !other.server.isCandidate { try checkGeneration(of: other.server.name, other.facts, against: facts) }
         for other in others { try check(candidate: other.server.name, other.facts, against: facts) }
         if case let lost = missing(known.required, at: facts), !lost.isEmpty {
             throw BypassRefusal(
@@ -187,6 +188,7 @@ package struct BypassPlan: Sendable {
     /// - Parameter current: the primary's answer under its lock.
     package func check(candidate name: String, _ facts: ObservedServer, against current: ObservedServer) throws(BypassRefusal) {
         guard facts.isReadOnly else { throw .replaced(primary, "\(name) is writable, so") }
+        try checkGeneration(of: name, facts, against: current)
         // A former primary or a held replica has transactions of its own, which the cluster has given up already.
         guard !known.closedUUIDs.contains(facts.serverUUID) else { return }
         guard facts.isReplicating || !primaryFacts.isReadOnly || isForced else { throw .changed(name) }
@@ -201,6 +203,18 @@ package struct BypassPlan: Sendable {
             hint: isOwn
                 ? "A FLUSH on a replica creates such errant GTIDs. If \(name) has not been the primary after \(primary), add --force."
                 : "If \(name) is held (excluded from failover), specify only the URLs of the other servers, and add --force.")
+    }
+
+    /// A recovered cluster marks the servers that it reaches, and may be about to promote one. A primary that has followed it has its mark,
+    /// or at least its first transaction.
+    private func checkGeneration(of name: String, _ facts: ObservedServer, against current: ObservedServer) throws(BypassRefusal) {
+        let generation = facts.markedGeneration
+        guard generation > current.markedGeneration, !generation.firstTransaction.isSubset(of: current.executed) else { return }
+        throw BypassRefusal(
+            .unsafe,
+            "a recovered cluster has claimed \(name) without \(primary) (generation \(generation)), so \(primary) may have been replaced",
+            hint: "Start the nodes of the recovered cluster. If the mark on \(name) is from an unrelated cluster, "
+                + "specify only the URLs of the other servers, and add --force.")
     }
 
     /// A primary that accepts writes has committed more since its answer.

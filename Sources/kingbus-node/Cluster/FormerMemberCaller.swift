@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import LogFormat
+import LogStore
 import NodeBase
 import NodeConsensus
 import NodePeers
@@ -23,7 +24,11 @@ final class FormerMemberCaller: Sendable {
         var findings: [HostPort: Finding] = [:]
         /// Each address has a call of its own, so that a host that is off does not delay the others.
         var calling: Set<HostPort> = []
+        var rounds: Int = 0
     }
+
+    /// An hour after the recovery, only every fifth round calls: the hosts may be gone for good.
+    private static let (eagerSeconds, laterRounds): (UInt64, Int) = (3600, 5)
 
     private let consensus: Consensus
     private let peers: Peers
@@ -41,19 +46,22 @@ final class FormerMemberCaller: Sendable {
         // Without servers, a cluster claims nothing that the old one could still have.
         let former = consensus.currentRole.isLeader && !failover.servers.isEmpty ? failover.recovery?.formerMembers.members ?? [] : []
         let addresses = Set(former.compactMap { HostPort(parsing: $0.peerAddress) })
+        let isEager = failover.awaitsClaim || UnixTime.now.seconds < failover.generation.time + Self.eagerSeconds
         func isMember(_ finding: Finding) -> Bool {
             log.membership.members.contains { $0.name == finding.hello.name && $0.incarnation == finding.hello.incarnation }
         }
         let (findings, due) = state.withLock { state in
             state.findings = state.findings.filter { addresses.contains($0.key) }
-            let due = addresses.subtracting(state.calling).filter { state.findings[$0].map(isMember) != true }
+            state.rounds += 1
+            let called = isEager || state.rounds.isMultiple(of: Self.laterRounds) ? addresses : []
+            let due = called.subtracting(state.calling).filter { state.findings[$0].map(isMember) != true }
             state.calling.formUnion(due)
             return (state.findings.values.filter { !isMember($0) }.sorted { $0.hello.name < $1.hello.name }, due)
         }
         if failover.awaitsClaim, let sign = Self.signOfLife(in: findings, of: former) { consensus.generations.recordSignOfLife(sign) }
         observer.formerMemberAlerts.set(failover.awaitsClaim ? [] : findings.compactMap(Self.alert))
         guard !due.isEmpty else { return }
-        let call = FormerMemberCall(log)
+        let call = FormerMemberCall(log, from: consensus.log.catalog.purgeFloor(log))
         for address in due { Task { await self.call(address, with: call) } }
     }
 

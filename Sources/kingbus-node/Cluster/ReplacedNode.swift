@@ -82,7 +82,9 @@ actor ReplacedNode {
         if let own, !own.isEmpty { times = await self.times(of: own, in: state) }
         if call.admits {
             // After the fork, even equal GTIDs do not prove equal transactions: a server may have been restored from a backup.
-            let fork = call.lastSharedIndex(with: state.settings.failover)
+            // The earlier segments are deleted, unless they may be the only copy.
+            let isOnlyCopy = segments.first.map { $0.firstIndex < call.completeFrom } ?? false
+            let fork = isOnlyCopy ? 0 : call.lastSharedIndex(with: state.settings.failover)
             let afterFork = state.index > fork ? segments.last { $0.firstIndex <= fork + 1 } ?? segments.first : nil
             response.obstacle = await admit(sighting, abandoning: [holding.first, afterFork].compactMap { $0?.firstIndex }.min() ?? .max)
         }

@@ -121,6 +121,7 @@ enum AdminSamples {
         answer.maintenance = []
         (answer.warnings, answer.members[0].zone) = (["w"], "east")
         (answer.clusterName, answer.upstream.listens) = ("shop", true)
+        answer.generation = "1799402285-3fa9c1d27b00e412"
         answer.archive = archive
         answer.drill = AdminFixture().drillAnswer()
         answer.replicas[0].name = "db2"

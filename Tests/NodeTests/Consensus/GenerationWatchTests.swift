@@ -77,10 +77,19 @@ import Testing
             return state
         }
         let (never, once) = (state().settings.failover, recovered(Self.older, from: .first, at: 30).settings.failover)
-        let sibling = FormerMemberCall(recovered(Self.newer, from: .first, at: 50))
+        let sibling = FormerMemberCall(recovered(Self.newer, from: .first, at: 50), from: 1)
         #expect(sibling.lastSharedIndex(with: never) == 50 && sibling.lastSharedIndex(with: once) == 30)
-        let child = FormerMemberCall(recovered(Self.newer, from: Self.older, at: 50))
+        let child = FormerMemberCall(recovered(Self.newer, from: Self.older, at: 50), from: 1)
         #expect(child.lastSharedIndex(with: never) == 0 && child.lastSharedIndex(with: once) == 50)
+    }
+
+    @Test func `the new cluster vouches only for the past that its log and its archive have`() {
+        var log = state(Self.newer)
+        #expect(FormerMemberCall(log, from: 90).completeFrom == 0)
+        log.settings.archive = ArchiveSettings(url: "file:///a", timeline: .init(id: "t1", firstIndex: 40), purged: GTIDSet())
+        #expect(FormerMemberCall(log, from: 90).completeFrom == 90)
+        log.settings.archive?.archivedBelow = 90
+        #expect(FormerMemberCall(log, from: 90).completeFrom == 40)
     }
 
     private func hello(_ name: String) -> PeerHello {

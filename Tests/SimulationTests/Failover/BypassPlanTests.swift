@@ -37,6 +37,23 @@ import Testing
         #expect(restarted.contains("db1: make it writable"))
     }
 
+    @Test(arguments: [true, false]) func `a primary that a recovered cluster has left out gets no bypass, even by force`(isCandidate: Bool)
+    {
+        let generation = Generation(after: .first, at: 100, random: 1)
+        func mark(_ number: Int) -> GenerationMark { GenerationMark(generation, clusterID: .zero, serverUUID: Self.uuid(number)) }
+        func isRefused(markOf server: Int = 2, _ change: (inout ObservedServer) -> Void = { _ in }) -> Bool {
+            plan(isForced: true, isSecondCandidate: isCandidate) { first, second in
+                second!.generationMark = mark(server)
+                change(&first!)
+            }.hasPrefix("refused: ")
+        }
+        #expect(isRefused())
+        #expect(!isRefused { $0.generationMark = mark(1) })
+        #expect(!isRefused { $0.executed.formUnion(generation.firstTransaction) })
+        // The mark came with the files of another server.
+        #expect(!isRefused(markOf: 3))
+    }
+
     @Test func `a primary that was closed before the leader died gets a bypass, if all candidates show that none was opened`() {
         var known = BypassPlan.Knowledge(closedUUIDs: [Self.uuid(1)])
         #expect(plan(known: known).hasPrefix("refused: "))

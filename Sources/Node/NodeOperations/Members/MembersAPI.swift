@@ -120,7 +120,8 @@ struct MembersAPI: MembersBackend {
         let restarting = AdminError(
             .conflict, code: .changeInProgress, message: "'\(name)' is setting the log of the replaced cluster aside",
             hint: "Repeat the request in a moment.")
-        guard let answer = try? await peers.call(address, with: FormerMemberCall(state, admits: true)) else { throw restarting }
+        let call = FormerMemberCall(state, from: consensus.log.catalog.purgeFloor(state), admits: true)
+        guard let answer = try? await peers.call(address, with: call) else { throw restarting }
         if let obstacle = answer.response?.obstacle {
             throw AdminError(.conflict, code: .nodeRefused, message: "'\(name)' cannot be added: \(obstacle)", hint: "")
         }

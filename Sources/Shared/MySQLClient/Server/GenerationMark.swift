@@ -9,7 +9,7 @@ package struct GenerationMark: Hashable, Sendable {
 
     package let generation: Generation
     private let clusterID: SourceID
-    private let serverUUID: String
+    fileprivate let serverUUID: String
 
     package init(_ generation: Generation, clusterID: SourceID, serverUUID: String) {
         (self.generation, self.clusterID, self.serverUUID) = (generation, clusterID, serverUUID)
@@ -40,6 +40,9 @@ extension ObservedServer {
         guard let generation, generation >= claimed else { return true }
         return generation == claimed && persisted.map { $0[ServerMarks.variable] == nil } ?? false
     }
+
+    /// The generation of any cluster that has marked this very server; `first` if there is none.
+    package var markedGeneration: Generation { generationMark.flatMap { $0.serverUUID == serverUUID ? $0.generation : nil } ?? .first }
 
     /// Sets ``bypass``, ``generationMark`` and ``generation``.
     package mutating func record(_ marks: ServerMarks) {
