@@ -47,23 +47,20 @@ package struct FormerMemberCall: Codable, Hashable, Sendable {
     /// - Parameters:
     ///   - state: the caller's committed log.
     ///   - firstIndex: where that log begins.
-    package init(_ state: LogState, from firstIndex: UInt64, admits: Bool = false) {
+    ///   - shared: the transactions that mean the same in that log and in the old cluster's.
+    package init(_ state: LogState, from firstIndex: UInt64, shared: GTIDSet = GTIDSet(), admits: Bool = false) {
         let failover = state.settings.failover
-        let text = "\(Self.sharedTransactions(of: state))"
+        let text = "\(shared)"
         // Without an archive, the log was not restored from one, and lacks only what the retention settings have given up.
+        // Nobody has looked for gaps in an archive that is still paused.
         completeFrom =
-            state.settings.archive.map { $0.holes.isEmpty ? state.settings.firstReadable(withLogFrom: firstIndex) : firstIndex } ?? 0
+            state.settings.archive.map { archive in
+                archive.holes.isEmpty && archive.pause == nil ? state.settings.firstReadable(withLogFrom: firstIndex) : firstIndex
+            } ?? 0
         generation = "\(failover.generation)"
         former = "\(failover.recovery?.former ?? .first)"
         gtids = failover.awaitsClaim || text.utf8.count > Self.maxGTIDBytes ? nil : text
         (forkIndex, self.admits) = (failover.recovery?.forkIndex ?? 0, admits)
-    }
-
-    /// The transactions that mean the same in this log and in that of the old cluster. Later GTIDs may be empty, or used again.
-    private static func sharedTransactions(of state: LogState) -> GTIDSet {
-        guard let recovery = state.settings.failover.recovery else { return state.executed }
-        let shared = recovery.inherited?.union(state.executed.committed(at: recovery.continuingUUID)) ?? state.executed
-        return shared.subtracting(recovery.abandonedGTIDs).subtracting(state.lost)
     }
 
     /// Nil if the bytes are not a call.

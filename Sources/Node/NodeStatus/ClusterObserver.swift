@@ -121,6 +121,17 @@ package struct ClusterObserver: Sendable {
         return answer
     }
 
+    /// This node's request to a member of the cluster from before the recovery.
+    package func formerMemberCall(admits: Bool) -> FormerMemberCall {
+        let state = committed.snapshot.state
+        var shared = state.executed
+        // The GTIDs that the log has got since may be empty, or used again.
+        if let recovery = state.settings.failover.recovery, let inherited = recovery.inherited {
+            shared = inherited.union(shared.committed(at: recovery.continuingUUID)).subtracting(recovery.abandonedGTIDs)
+        }
+        return FormerMemberCall(state, from: log.catalog.purgeFloor(state), shared: shared.subtracting(state.lost), admits: admits)
+    }
+
     /// The cluster's TLS settings, and whether this node's MySQL and admin ports use the same certificate.
     package var tlsAnswer: TLSAnswer {
         let files = certificates.value.filter { ["mysql-tls-cert", "admin-tls-cert"].contains($0.option) }.map(\.file)

@@ -1,7 +1,6 @@
 import ClusterAPI
 import Common
 import LogFormat
-import LogStore
 import NodeBase
 import NodeConsensus
 import NodePeers
@@ -61,7 +60,7 @@ final class FormerMemberCaller: Sendable {
         if failover.awaitsClaim, let sign = Self.signOfLife(in: findings, of: former) { consensus.generations.recordSignOfLife(sign) }
         observer.formerMemberAlerts.set(failover.awaitsClaim ? [] : findings.compactMap(Self.alert))
         guard !due.isEmpty else { return }
-        let call = FormerMemberCall(log, from: consensus.log.catalog.purgeFloor(log))
+        let call = observer.formerMemberCall(admits: false)
         for address in due { Task { await self.call(address, with: call) } }
     }
 

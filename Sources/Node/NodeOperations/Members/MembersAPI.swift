@@ -120,8 +120,7 @@ struct MembersAPI: MembersBackend {
         let restarting = AdminError(
             .conflict, code: .changeInProgress, message: "'\(name)' is setting the log of the replaced cluster aside",
             hint: "Repeat the request in a moment.")
-        let call = FormerMemberCall(state, from: consensus.log.catalog.purgeFloor(state), admits: true)
-        guard let answer = try? await peers.call(address, with: call) else { throw restarting }
+        guard let answer = try? await peers.call(address, with: observer.formerMemberCall(admits: true)) else { throw restarting }
         if let obstacle = answer.response?.obstacle {
             throw AdminError(.conflict, code: .nodeRefused, message: "'\(name)' cannot be added: \(obstacle)", hint: "")
         }
