@@ -23,7 +23,8 @@ struct StatusText {
     var text: String {
         var parts = [summary, MemberTable.text(status.members)]
         let table = ServerTable(servers: servers, alerts: status.alerts)
-        if !servers.isEmpty {
+        // A replaced node would show the real primary as a replica.
+        if !servers.isEmpty, !status.isReplaced {
             let problems = table.problems.flatMap { Wording.wrapped($0.naming(cluster: cluster), columns: Self.columns) }
             parts.append((table.lines + problems).map { $0 + "\n" }.joined())
         }
