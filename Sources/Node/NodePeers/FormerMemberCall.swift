@@ -39,14 +39,24 @@ package struct FormerMemberCall: Codable, Hashable, Sendable {
     private var gtids: String?
     private var former: String
     private var forkIndex: UInt64
+    /// The caller's log and archive may lack entries before this one, although its retention settings would keep them.
+    package private(set) var completeFrom: UInt64
     /// Whether an operator adds the node to the caller's cluster.
     package private(set) var admits: Bool
 
-    /// - Parameter state: the caller's committed log.
-    package init(_ state: LogState, admits: Bool = false) {
+    /// - Parameters:
+    ///   - state: the caller's committed log.
+    ///   - firstIndex: where that log begins.
+    ///   - shared: the transactions that mean the same in that log and in the old cluster's.
+    package init(_ state: LogState, from firstIndex: UInt64, shared: GTIDSet = GTIDSet(), admits: Bool = false) {
         let failover = state.settings.failover
-        // The log has only empty transactions for abandoned GTIDs.
-        let text = "\(state.executed.subtracting(failover.recovery?.abandonedGTIDs ?? GTIDSet()))"
+        let text = "\(shared)"
+        // Without an archive, the log was not restored from one, and lacks only what the retention settings have given up.
+        // Nobody has looked for gaps in an archive that is still paused.
+        completeFrom =
+            state.settings.archive.map { archive in
+                archive.holes.isEmpty && archive.pause == nil ? state.settings.firstReadable(withLogFrom: firstIndex) : firstIndex
+            } ?? 0
         generation = "\(failover.generation)"
         former = "\(failover.recovery?.former ?? .first)"
         gtids = failover.awaitsClaim || text.utf8.count > Self.maxGTIDBytes ? nil : text
