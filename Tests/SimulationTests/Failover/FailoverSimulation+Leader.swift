@@ -69,8 +69,9 @@ extension FailoverSimulation {
         if case .stopAcknowledging = change, let name = settings.failover.primary?.server, !seenShutdowns.contains(name) {
             givenUp.insert(name)
         }
-        if case .choose(let name) = change, let server = server(name),
-            log.contains(where: { $0.row != nil && $0.serverID == server.serverID && !server.executed.contains($0.gtid) })
+        // A former primary has its commits that wait for an ACK, although `gtid_executed` does not show them yet.
+        if case .choose(let name) = change, let server = server(name), case let logged = server.logged,
+            log.contains(where: { $0.row != nil && $0.serverID == server.serverID && !logged.contains($0.gtid) })
         {
             fail("\(name) is chosen, and skips transactions that it needs")
         }

@@ -73,7 +73,7 @@ extension RecoverySimulation {
         let batch = source.mysql.unsent(after: cluster.executed, limit: 10)
         for transaction in batch {
             checkKnownLimit(transaction)
-            check(transaction, at: cluster.append(transaction, from: source.name, namesGeneration: sabotage != .reusesFileNames))
+            check(transaction, at: cluster.append(transaction, from: source.binlog, namesGeneration: sabotage != .reusesFileNames))
         }
         guard let last = cluster.contents.log.last, reaches(source.name, cluster.name) || chance(50) else { return }
         checkACK(of: cluster)

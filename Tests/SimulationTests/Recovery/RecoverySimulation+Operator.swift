@@ -46,8 +46,8 @@ extension RecoverySimulation {
         let hit = servers.filter { _ in chance(35) }
         let kind = draw(0...9)
         if let cluster, kind < 6 {
-            stop(cluster, for: chance(40) ? nil : draw(10...50))
-            for server in hit { crash(server, for: chance(25) ? nil : draw(1...45)) }
+            stop(cluster, for: chance(isPatient ? 80 : 40) ? nil : draw(10...50))
+            for server in hit { crash(server, for: isPatient ? draw(1...10) : chance(25) ? nil : draw(1...45)) }
             if chance(20) { later(Self.second) { $0.bypass(cluster) } }
         }
         later(draw(1...6) * Self.second) { simulation in
@@ -61,7 +61,8 @@ extension RecoverySimulation {
     /// - Parameter seconds: nil for good.
     private func crash(_ server: SharedServer, for seconds: UInt64?) {
         guard server.mysql.isRunning else { return }
-        server.mysql.kill()
+        // A disk can lose the last commit, whose GTID the server then uses again.
+        if chance(10), !server.mysql.isBypassing { server.mysql.crashLosingTail() } else { server.mysql.kill() }
         server.mysql.isLost = seconds == nil && servers.count { !$0.mysql.isLost } > 1
         note("\(server.name) \(server.mysql.isLost ? "is lost" : "crashes")")
         later((seconds ?? 30) * Self.second) { $0.start(server) }
@@ -176,7 +177,7 @@ extension RecoverySimulation {
         for cluster in running {
             if !cluster.failover.awaitsClaim {
                 repair(cluster)
-            } else if isHealed ? !running.contains(where: \.hasAuthority) && now - actedAt > 15 * Self.second : chance(15) {
+            } else if isHealed ? !running.contains(where: \.hasAuthority) && now - actedAt > 15 * Self.second : !isPatient && chance(15) {
                 claim(cluster)
             }
         }

@@ -51,6 +51,8 @@ final class RecoverySimulation {
     /// The links that have failed, each in one direction, as "from>to".
     var cutLinks: Set<String> = []
     let hasArchive: Bool
+    /// Whether the operator forces nothing until the faults have ended.
+    let isPatient: Bool
     /// The newest upload of each timeline.
     var archive: [Generation: SimulatedCluster.Contents] = [:]
     var backups: [SimulatedCluster.Contents] = []
@@ -69,6 +71,7 @@ final class RecoverySimulation {
         self.sabotage = sabotage
         random = SeededGenerator(seed: seed)
         hasArchive = !seed.isMultiple(of: 3)
+        isPatient = seed % 5 < 2
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SharedServer.init)
         var state = LogState(
             clusterID: .zero, serverID: 1, serverUUID: .zero, membership: Membership(), settings: ClusterSettings(segmentSize: 1 << 20))
@@ -79,7 +82,8 @@ final class RecoverySimulation {
             server.isReplicating = server.number > 0
         }
         state.settings.failover.isAutomatic = true
-        clusters = [SimulatedCluster(number: 0, contents: SimulatedCluster.Contents(state: state))]
+        state.beginEpoch(state.nextEpoch, with: Array("binlog.000001".utf8))
+        clusters = [SimulatedCluster(number: 0, contents: SimulatedCluster.Contents(state: state, source: servers[0].binlog))]
         proxies = ["app1", "app2"].map { SimulatedProxy(name: $0, endpoints: [clusters[0].name]) }
     }
 

@@ -23,6 +23,8 @@ final class SharedServer {
     }
 
     var name: String { mysql.name }
+    /// Identifies its current binlog file.
+    var binlog: String { "\(name) in run \(mysql.facts.startedAt ?? 0)" }
     var received: GTIDSet { relayLog.reduce(into: mysql.logged) { $0.insert($1.gtid) } }
 
     var facts: ObservedServer {

@@ -16,7 +16,7 @@ final class SimulatedCluster {
         var log: [Transaction] = []
         /// The number of events in the current file.
         var offset: Int = 0
-        /// The server from which the current file is.
+        /// The ``SharedServer/binlog`` from which the current file is.
         var source: String = ""
         /// The cluster that has written it, and those from which that one was recovered.
         var lineage: [Int] = []

@@ -57,16 +57,15 @@ package struct Recovery: Hashable, Sendable {
         (sources, uncompared, abandoned) = (earlier.sources, earlier.uncompared, earlier.abandoned)
     }
 
-    /// Whether a server or reader is on the other side of an earlier recovery that this log does not know: only one of the two has its
-    /// ``Generation/firstTransaction``. That recovery may have given empty transactions to GTIDs, so equal GTIDs beyond ``recovered`` do
-    /// not prove equal rows.
+    /// Whether a server or reader is on the other side of an earlier recovery: only it or the log has the ``Generation/firstTransaction``.
+    /// After the end of the ``recovered`` log, that recovery may have given empty transactions to GTIDs. So equal GTIDs beyond that log
+    /// do not prove equal rows.
     ///
     /// - Parameter log: every committed transaction.
     package func isForked(_ gtids: GTIDSet, log: GTIDSet) -> Bool {
-        func unknown(in set: GTIDSet) -> GTIDSet {
-            Generation.firstTransactions(in: set).subtracting(recovered).subtracting(generation.firstTransaction)
-        }
-        return stage == .claimed && !generation.firstTransaction.isSubset(of: gtids) && unknown(in: gtids) != unknown(in: inherited ?? log)
+        let own = generation.firstTransaction
+        return stage == .claimed && !own.isSubset(of: gtids)
+            && Generation.firstTransactions(in: gtids) != Generation.firstTransactions(in: inherited ?? log).subtracting(own)
     }
 
     /// Sets ``formerMembers`` from the recovered log. Only those of the last cluster that had authority count as voters.

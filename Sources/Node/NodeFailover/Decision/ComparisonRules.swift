@@ -34,6 +34,12 @@ struct ComparisonRules: ServerRuleList {
         extra = decision.extraTransactions(of: server, facts)
     }
 
+    /// Beyond a fork, the log has some of the ``extra`` GTIDs from the primary, and probably with the same rows. So they are not listed.
+    private var abandoned: GTIDSet {
+        guard let recovery = view.settings.recovery, recovery.isForked(facts.received, log: view.log) else { return extra }
+        return extra.subtracting(recovery.inherited ?? GTIDSet())
+    }
+
     /// The old cluster, or nobody, acknowledges its commits. A writable replica with priority 0, such as a reporting server, is no primary.
     private var fence: Action? {
         guard facts.actsAsPrimary, !decision.isFirstPrimary(server), server.priority > 0 || !facts.isReplicating else { return nil }
@@ -52,7 +58,8 @@ struct ComparisonRules: ServerRuleList {
     /// The server stays uncompared, so that `servers rejoin` cannot end this hold.
     private var leaveHeld: Action? {
         let listed = view.settings.recovery?.abandonedGTIDs ?? GTIDSet()
-        return view.settings.needsRecloneAfterRecovery(server) && extra.isSubset(of: listed) ? .idle : nil
+        let isHeld = server.standing == .held && !server.isHeldForOwnTransactions
+        return isHeld && decision.needsRecloneAfterRecovery(server) && abandoned.isSubset(of: listed) ? .idle : nil
     }
 
     /// The first primary may have the same transactions. The exception is a named server that also lacks transactions of the log: it has
@@ -76,7 +83,7 @@ struct ComparisonRules: ServerRuleList {
     private var hold: Action? {
         let saved = record.evidence.saved
         let transactions = AbandonedTransactions(
-            generation: view.settings.generation, holder: server.holderName, gtids: extra, times: saved.times, place: saved.place)
+            generation: view.settings.generation, holder: "server \(name)", gtids: abandoned, times: saved.times, place: saved.place)
         var hold = FailoverDecision.Hold(
             name: name, surplus: decision.rolledBackGTIDs(at: server, facts),
             reason: "it has transactions that only the cluster from before the recovery had: \(extra.brief)", cause: .ownTransactions)
@@ -89,7 +96,8 @@ struct ComparisonRules: ServerRuleList {
         } else if server.standing == .held, !server.isHeldForOwnTransactions {
             (hold.reason, hold.cause) = (server.reason, .other)
         }
-        return .change(.abandon(transactions, emptied: decision.emptied(among: extra), hold: hold))
+        guard !abandoned.isEmpty else { return .change(.standing(.held, of: name, surplus: hold.surplus, reason: hold.reason)) }
+        return .change(.abandon(transactions, emptied: decision.emptied(among: abandoned), hold: hold))
     }
 }
 
@@ -102,6 +110,12 @@ extension FailoverDecision {
         guard [.replica, .held].contains(view[server.name].state) else { return false }
         let unlisted = extraTransactions(of: server, facts).subtracting(recovery.abandonedGTIDs)
         return !unlisted.isSubset(of: view[server.name].evidence.harmless)
+    }
+
+    /// Whether a server has transactions from before the recovery that no rollback can repair.
+    package func needsRecloneAfterRecovery(_ server: RegisteredServer) -> Bool {
+        guard view.settings.isUncompared(server.serverUUID), let facts = observed(server.name) else { return false }
+        return !reused(among: extraTransactions(of: server, facts)).isEmpty
     }
 
     /// The transactions of a server that this generation has not inherited, apart from those that Kingbus has rolled back there.
@@ -145,12 +159,6 @@ extension FailoverDecision {
 }
 
 extension FailoverSettings {
-    /// Whether a server is held for abandoned transactions that no rollback can repair.
-    package func needsRecloneAfterRecovery(_ server: RegisteredServer) -> Bool {
-        server.standing == .held && isUncompared(server.serverUUID)
-            && recovery?.abandoned.contains { $0.holder == server.holderName && $0.generation == generation } == true
-    }
-
     /// Why a server must neither serve clients nor be promoted after a recovery, as a clause; nil if it was compared.
     package func reasonToCompare(_ server: RegisteredServer) -> String? {
         isUncompared(server.serverUUID) ? "it has not been compared with the recovered cluster yet" : nil
@@ -165,9 +173,4 @@ extension AbandonedTransactions {
         return "\(holder) had \(count) that the recovered cluster lacks: \(gtids.brief)\(period)"
             + (place.isEmpty ? "" : "; saved \(place)")
     }
-}
-
-extension RegisteredServer {
-    /// Its name as ``AbandonedTransactions/holder``.
-    fileprivate var holderName: String { "server \(name)" }
 }

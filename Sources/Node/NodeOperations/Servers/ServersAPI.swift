@@ -114,7 +114,7 @@ struct ServersAPI: ServersBackend {
             await failover.awaitNewResponse(of: name)
             try observer.serverOverview().requireReadOnly(name)
         }
-        if committed.snapshot.state.settings.failover.needsRecloneAfterRecovery(server) {
+        if server.standing == .held, FailoverDecision(failover.view()).needsRecloneAfterRecovery(server) {
             throw .notUndoable(server, "the recovered cluster may have other transactions with their GTIDs")
         }
         // The attempt would only take the server away from its readers.

@@ -9,7 +9,7 @@ import Testing
 @testable import NodeStatus
 
 /// The site of ``ServerSamples`` after a `recover`. The log has db1's transactions 1 to 10.
-struct RecoveryDecisionTests {
+struct RecoveryRulesTests {
     private static let generation = Generation(after: .first, at: 1_800_000_000, random: 7)
 
     private struct Site {
