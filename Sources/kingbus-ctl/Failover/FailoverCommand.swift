@@ -40,7 +40,7 @@ struct FailoverCommand: AsyncParsableCommand {
             former primary, unless they were confirmed to clients.
 
             After kingbus-ctl recover, --force lets a cluster continue that waits for lost servers or for the old cluster. The command \
-            shows what that gives up.
+            shows what that gives up, and asks. Without a terminal, it requires --yes.
 
             The command waits until the new primary accepts writes. Ctrl-C ends only the wait: a change that has started continues. \
             If the specified server is already the primary, nothing changes.

@@ -62,8 +62,12 @@ extension PrimaryChangeCommand {
         }
         try await checkPrimary(client)
         // The request names the epoch from before the question, so it cannot replace a primary that came in the meantime.
+        var request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
         if force, known.server == nil, await alerts(client).contains(where: { $0.code == AlertCode.recoveryWaits.rawValue }) {
-            try confirmRecovery(try await plan(client), in: connection.dialogue)
+            let plan = try await plan(client)
+            try confirmRecovery(plan, in: connection.dialogue)
+            // Without a server in the plan, the request gets the refusal, with its hint.
+            if let next = plan.next { (request.to, request.accepts) = (next, plan.warning ?? "") }
             begin = .now
         } else if try await confirm(leaving: known.server, in: connection.dialogue, warning: { try? await plan(client).warning }) {
             begin = .now
@@ -77,7 +81,6 @@ extension PrimaryChangeCommand {
             begin = .now
         }
         var deadline = begin + (options.timeout?.duration ?? .seconds(60))
-        let request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
         let (left, primary) = try await change(request, client, until: &deadline)
         let isChange = left >= known.epoch || known.server == nil
         try await FailoverProgress.waitForWrites(to: primary.name, isNew: isChange, client, until: deadline, report: reportProgress)
@@ -160,15 +163,17 @@ extension PrimaryChangeCommand {
         return true
     }
 
-    /// Asks before a recovered cluster takes over the servers. Without a question, it warns of what that gives up.
+    /// Asks before a recovered cluster takes over the servers. If that gives something up, `--force` alone is not the consent: a script
+    /// may have been written for an ordinary failover.
     ///
-    /// - Throws: if the user declines.
+    /// - Throws: if the user declines, or cannot be asked.
     func confirmRecovery(_ plan: FailoverPlan, in dialogue: Dialogue) throws(ToolError) {
-        // The request itself gets the refusal, with its hint.
         guard let next = plan.next else { return }
-        let sentence = "continues with \(next) as the primary" + (plan.warning.map { "; \($0)" } ?? "")
-        guard options.yes || !dialogue.canAsk else { return try dialogue.confirm("The recovered cluster \(sentence)") }
-        if plan.warning != nil { warn("the recovered cluster \(sentence)") }
+        var dialogue = dialogue
+        dialogue.isConfirmed = options.yes
+        let sentence = "recovered cluster continues with \(next) as the primary" + (plan.warning.map { "; \($0)" } ?? "")
+        _ = try dialogue.allows("The \(sentence)", needsYes: plan.warning != nil)
+        if options.yes, plan.warning != nil { warn("the \(sentence)") }
     }
 
     /// Asks before a switchover would break a running write, such as a migration, or lock the application out. Without a terminal, it

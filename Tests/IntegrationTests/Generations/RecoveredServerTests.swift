@@ -30,8 +30,9 @@ extension IntegrationTests {
             try await site["db1"].waitForSavedGenerationMark()
 
             // A server with the mark of a later recovery, such as a rehearsal, must not stop the cluster by being added.
-            try await site.insist("servers", "remove", "db1", "--yes")
             let mark = try await site["db1"].value("SELECT @@init_replica")
+            try await site.insist("servers", "remove", "db1", "--yes")
+            #expect(try await site["db1"].value("SELECT LENGTH(@@init_replica)") == "0")
             try await site["db1"].execute("SET PERSIST init_replica = '\(mark.replacing(/id=[0-9]+/, with: "id=4000000000"))'")
             let password = try site.folder.writePrivate(site.account.password, to: "again")
             let url = site.url(of: "db1", user: site.account.name)
@@ -151,11 +152,17 @@ extension IntegrationTests {
             }
             // The names of the files are then Kingbus's own, which the old cluster could use again.
             for name in ["db2", "db1"] { try await site.change(to: name) }
+            try await site.settleServers()
             try await site.stopBackupNode()
             try await site.commit(1...2, at: "db1")
             let dump = try await dumps()
             try await site.recoverBackupNode()
             try await node.waitToReport("the living leader") { $0.alerts.contains { $0.message.contains("reads the binlog of db1") } }
+            // Neither a script that was written for an ordinary failover, nor its request, is a consent.
+            let script = try await Command.run(
+                try Repository.program("kingbus-ctl"), ["failover", "--force", "--to", "db1", "--admin", node.adminURL])
+            #expect(script.errors.contains("--yes") && script.errors.contains("it stops the cluster"), "\(script.errors)")
+            await #expect(throws: (any Error).self) { try await node.change("POST", "/v1/failover", #"{"force":true,"to":"db1"}"#) }
             try await site.commit(3...3, at: "db1")
             #expect(try await dumps() == dump)
             #expect(try await db1.value("SELECT LENGTH(@@init_replica)") == "0")

@@ -37,14 +37,15 @@ extension Site {
     }
 
     func read(from place: (file: String, position: UInt64)) async -> String {
-        await read(["--read-from-remote-server", "--to-last-log", "--start-position=\(place.position)", "node:\(place.file)"])
+        await read(["--read-from-remote-server", "--start-position=\(place.position)", "node:\(place.file)"])
     }
 
     private func read(_ options: [String], from node: String = "n3") async -> String {
         let login = ["--host=127.0.0.1", "--port=\(cluster[node].mysqlPort)", "--user=\(account.name)", "--get-server-public-key"]
         do {
             let result = try await Command.run(
-                try await RealServers.program("mysqlbinlog"), login + ["--verbose", "--connection-server-id=77"] + options,
+                try await RealServers.program("mysqlbinlog"),
+                login + ["--verbose", "--to-last-log", "--connection-server-id=77"] + options,
                 environment: ["MYSQL_PWD": account.password])
             return result.text + result.errors
         } catch { return "ERROR: \(error)" }

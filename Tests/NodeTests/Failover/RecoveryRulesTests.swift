@@ -101,6 +101,14 @@ struct RecoveryRulesTests {
         #expect(plan.next == "db3" && plan.warning == "it abandons these transactions of db2: \(ServerSamples.set("db1:12-13")); \(silent)")
         #expect(try site.overview.plan(for: FailoverRequest(to: "db2")).refusal == alert.message)
         #expect(throws: AdminError.self) { try site.overview.heir(for: FailoverRequest(to: "db1", force: true)) }
+
+        let accepted = [(plan.warning, true), (plan.warning?.replacing("12-13", with: "12"), true), (silent, false), (nil, false)]
+        for (warning, isEnough) in accepted {
+            var request = FailoverRequest(to: "db3", force: true)
+            request.accepts = warning
+            let heir = try site.overview.heir(for: request)
+            #expect(((try? site.overview.checkConsent(of: request, toClaimFor: heir)) != nil) == isEnough)
+        }
     }
 
     @Test func `a sign of life leaves the claim to an operator`() throws {

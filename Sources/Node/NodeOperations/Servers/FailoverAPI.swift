@@ -100,6 +100,7 @@ struct FailoverAPI: FailoverBackend {
         let overview = observer.serverOverview()
         guard overview.settings.awaitsClaim else { return nil }
         let (server, epoch) = (try overview.heir(for: request), overview.settings.epoch)
+        try overview.checkConsent(of: request, toClaimFor: server)
         let (claim, isReset) = (overview.decision.claim(for: server.name), overview.decision.needsReset(server))
         try await proposer.commitStep(of: failover) { settings in
             if isReset { settings.allowReset(of: server) }

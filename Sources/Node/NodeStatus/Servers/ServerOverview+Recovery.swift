@@ -80,6 +80,19 @@ extension ServerOverview {
         return server
     }
 
+    /// Refuses a claim with consequences that the operator has not seen. A server may have returned while the question was open, or the
+    /// request may have been meant for the living cluster.
+    package func checkConsent(of request: FailoverRequest, toClaimFor server: RegisteredServer) throws(AdminError) {
+        let consequences = decision.consequencesOfClaim(for: server.name)
+        // The details after a colon are not compared, because they change with each commit of a running server.
+        if let accepted = request.accepts, consequences.allSatisfy({ accepted.contains($0.prefix { $0 != ":" }) }) { return }
+        throw AdminError(
+            .conflict, code: .changeInProgress,
+            message: (["the cluster was recovered, and the request does not accept what continuing gives up"] + consequences)
+                .joined(separator: "; "),
+            hint: "Run \(Self.claimCommand(for: server.name)), which shows that and asks.")
+    }
+
     /// The dry run of ``heir(for:)``.
     func planOfClaim(for request: FailoverRequest) -> FailoverPlan {
         var next: String?

@@ -52,6 +52,8 @@ package struct FailoverRequest: RequestParameters {
     package var epoch: WholeNumber?
     @Field("If true, nothing is changed, and the response contains a plan.")
     package var dryRun: Bool?
+    @Field("Required while a recovered cluster waits: the warning of a dry run's plan, or an empty string if it had none.")
+    package var accepts: String?
 
     package init() {}
 
