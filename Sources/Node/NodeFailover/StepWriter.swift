@@ -129,7 +129,8 @@ final class StepWriter: Sendable {
         case .beginReset(let name, _): logger.warning("the binlog of \(name) will be reset", metadata: metadata)
         case .endReset(let name): logger.notice("\(name) can be promoted again", metadata: metadata)
         case .checked(let gtids, let name): logger.info("\(name) has no changes of the rolled-back \(gtids.brief)", metadata: metadata)
-        case .claim(let name, _, _): logger.notice("the recovered cluster has claimed its generation for \(name)", metadata: metadata)
+        case .signOfLife(let clause): logger.warning("the cluster from before the recovery is running: \(clause)", metadata: metadata)
+        case .claim(let name, _, _, _): logger.notice("the recovered cluster has claimed its generation for \(name)", metadata: metadata)
         case .inherit: logger.notice("the recovered log has all transactions of the primary", metadata: metadata)
         case .compared(let name, _): logger.info("\(name) has no transactions that the recovered cluster lacks", metadata: metadata)
         case .abandon(let transactions, _, _): logger.error("\(transactions.summary)", metadata: metadata)
@@ -153,6 +154,7 @@ extension FailoverDecision.Change {
         case .beginReset: "resetting"
         case .endReset: "reset"
         case .checked: "checked"
+        case .signOfLife: "watched"
         case .claim: "claimed"
         case .inherit: "inherited"
         case .compared: "compared"

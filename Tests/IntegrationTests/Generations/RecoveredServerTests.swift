@@ -142,7 +142,7 @@ extension IntegrationTests {
             try await expectReaders()
         }
 
-        @Test("a copy disturbs nothing while the cluster lives, and takes over once its hosts are silent")
+        @Test("a copy disturbs nothing while the cluster lives, and needs an operator even after its hosts are silent")
         func besideLivingCluster() async throws {
             let site = try await Site.forFailover(layout: .loopback)
             let (db1, node) = (site["db1"], site.cluster["n3"])
@@ -169,6 +169,10 @@ extension IntegrationTests {
 
             // The server keeps the dump of a stopped process, as it does if the host has lost power.
             for name in ["n1", "n2"] { site.cluster.pause(name) }
+            try await node.waitToReport("that it has seen the old cluster") { $0.alerts.contains { $0.message.contains(": earlier, ") } }
+            #expect(try await db1.value("SELECT LENGTH(@@init_replica)") == "0")
+            try await Command.succeed(
+                try Repository.program("kingbus-ctl"), ["failover", "--force", "--to", "db1", "--yes", "--admin", node.adminURL])
             try await db1.waitForSavedGenerationMark()
             try await site.commit(4...4, at: "db1")
             for name in ["n1", "n2"] { site.cluster.resume(name) }

@@ -114,9 +114,31 @@ struct RecoveryRulesTests {
     @Test func `a sign of life leaves the claim to an operator`() throws {
         var site = Site()
         site.view.signsOfLife = ["kb2 and kb3 have a quorum"]
+        #expect(try site.advance() == .wait(for: "an operator to continue the recovery"))
+        site.view.signsOfLife = []
         #expect(site.next == .wait(for: "an operator to continue the recovery"))
         let plan = try site.overview.plan(for: FailoverRequest(to: "db1", force: true))
         #expect(plan.next == "db1" && plan.warning?.hasPrefix("it stops the cluster from before the recovery") == true)
+    }
+
+    @Test func `a primary that the log does not know leaves the claim to an operator`() throws {
+        var site = Site()
+        site.view["db1"].facts = ServerSamples.facts("db2")
+        site.view["db1"].facts?.serverUUID = ServerSamples.uuid("db1")
+        #expect(FailoverDecision(site.view).obstaclesToClaim(for: "db1") == ["all registered servers are replicas"])
+        site.restart("db1")
+        site.set("db1", has: "db1:1-10,\(ServerSamples.uuid("db4")):1")
+        #expect(site.next == .wait(for: "an operator to continue the recovery"))
+        try site.commit(FailoverDecision(site.view).claim(for: "db1"))
+        #expect(site.settings.failover.recovery?.sources.contains(ServerSamples.uuid("db4")) == true)
+    }
+
+    @Test func `a waiting cluster whose servers are removed does not read their primary`() {
+        var site = Site()
+        _ = site.settings.unregister("db3")
+        #expect(site.settings.failover.isUncompared(ServerSamples.uuid("db3")))
+        for name in ["db2", "db1"] { _ = site.settings.unregister(name) }
+        #expect(!site.settings.failover.awaitsClaim && !site.settings.upstream.isStarted)
     }
 
     @Test func `a named server that lacks transactions of the log catches up first`() throws {

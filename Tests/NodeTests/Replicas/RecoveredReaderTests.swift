@@ -54,14 +54,14 @@ import Testing
     @Test(arguments: [Stage.waiting, .claimed, .inherited, .covered])
     func `ordinary readers are always served`(stage: Stage) throws {
         for held in ["", "\(Self.db1):1-5", "\(Self.db1):1-3,\(Self.other):1-99", "\(Self.db1):1-8,\(Self.generation.firstTransaction)"] {
-            #expect(try refusal(held, stage) == nil && request(held, stage).checkedAgainAt == nil, "\(held)")
+            #expect(try refusal(held, stage) == nil && !request(held, stage).isCheckPostponed, "\(held)")
         }
         #expect(try refusal("\(Self.db1):1-999", serverID: 0, stage) == nil)
     }
 
     @Test(arguments: [(Stage.waiting, true), (.claimed, true), (.inherited, false), (.covered, false)])
     func `a reader that is ahead waits until the log has all that it will get, and then gets the list`(stage: Stage, waits: Bool) throws {
-        #expect(try request("\(Self.db1):1-7", stage).checkedAgainAt == (waits ? Self.generation.firstTransaction : nil))
+        #expect(try request("\(Self.db1):1-7", stage).isCheckPostponed == waits)
         let failure = try refusal("\(Self.db1):1-7", stage)
         #expect(failure.map { !$0.isTemporary && $0.packet.message.hasSuffix("\(Self.db1):6-7") } == (waits ? nil : true))
     }

@@ -4,7 +4,7 @@ enum RecoverySabotage: CaseIterable, Sendable {
     case countsGenerations
     /// A recovered cluster ignores the signs of the old one.
     case claimsBesideLiveCluster
-    /// `recover` does not append what the archive has.
+    /// `recover` does not append what the archive has. That step is only a model here; RecoverNewerLogTests run the real one.
     case skipsArchive
     /// A node does not save that it was replaced.
     case forgetsReplacement

@@ -114,10 +114,10 @@ extension RecoverySimulation {
             return reader = SimulatedReader(generation: cluster.failover.generation)
         }
         request.postponeCheck(afterRecoveryOf: cluster.contents.state)
-        guard request.checkedAgainAt == nil else { return }
         let new = cluster.contents.log.filter { !reader.held.contains($0.gtid) }
+            .prefix { !request.isCheckPostponed || !Generation.isFirstTransaction($0.gtid) }
         guard !new.isEmpty else { return }
-        checkReader(at: cluster)
+        if !request.isCheckPostponed { checkReader(at: cluster) }
         reader.generation = cluster.failover.generation
         for transaction in new {
             reader.transactions[transaction.gtid] = transaction

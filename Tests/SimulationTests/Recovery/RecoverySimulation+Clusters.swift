@@ -71,8 +71,8 @@ extension RecoverySimulation {
         else { return }
         cluster.dumping = source.name
         let batch = source.mysql.unsent(after: cluster.executed, limit: 10)
+        checkKnownLimits(of: cluster, readingFrom: source, batch: batch)
         for transaction in batch {
-            checkKnownLimit(transaction)
             check(transaction, at: cluster.append(transaction, from: source.binlog, namesGeneration: sabotage != .reusesFileNames))
         }
         guard let last = cluster.contents.log.last, reaches(source.name, cluster.name) || chance(50) else { return }

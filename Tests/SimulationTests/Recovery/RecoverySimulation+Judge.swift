@@ -17,8 +17,8 @@ extension RecoverySimulation {
 
     func check(_ action: FailoverDecision.Action, of cluster: SimulatedCluster) {
         switch action {
-        case .idle, .wait: break
-        case .change(.claim(let name, _, _)): checkAutomaticClaim(of: cluster, for: name)
+        case .idle, .wait, .change(.signOfLife): break
+        case .change(.claim(let name, _, _, _)): checkAutomaticClaim(of: cluster, for: name)
         default:
             if cluster.failover.awaitsClaim { fail("\(cluster.name) has not claimed its generation, and decides: \(action)") }
             if cluster.met > own(cluster) { fail("\(cluster.name) has met generation \(cluster.met), and decides: \(action)") }
@@ -27,6 +27,7 @@ extension RecoverySimulation {
 
     private func checkAutomaticClaim(of cluster: SimulatedCluster, for name: String) {
         let others = clusters.filter { $0 !== cluster }
+        if let sign = cluster.signs.keys.min() { return fail("\(cluster.name) claims its generation by itself, and has seen \(sign)") }
         if let live = others.first(where: { $0.dumping.flatMap(server).map { reaches(cluster, $0) } == true }) {
             return fail("\(cluster.name) claims its generation by itself while \(live.name) reads the primary")
         }
@@ -46,10 +47,23 @@ extension RecoverySimulation {
         }
     }
 
-    /// Ends the run at a limit that the manual names: a rollback is not in the binlog, so a log that ends before it reads the rows again.
-    func checkKnownLimit(_ transaction: Transaction) {
-        guard servers.contains(where: { $0.rolledBack.contains(transaction) }) else { return }
-        note("a log reads \(transaction.gtid), which was rolled back")
+    /// Ends the run at the two limits that the manual names, if a recovered log is about to inherit from this server. A rollback is not
+    /// in the binlog, so a log that ends before it reads the rows again. And the log of a replaced cluster may have abandoned rows.
+    func checkKnownLimits(of cluster: SimulatedCluster, readingFrom source: SharedServer, batch: [Transaction]) {
+        guard cluster.failover.isInheriting else {
+            guard source.generation ?? .first <= own(cluster), let ghost = batch.first(where: source.rolledBack.contains) else { return }
+            return fail("\(cluster.name) reads \(ghost.gtid), which was rolled back")
+        }
+        if let ghost = batch.first(where: { transaction in servers.contains { $0.rolledBack.contains(transaction) } }) {
+            note("\(cluster.name) reads \(ghost.gtid), which was rolled back after the end of its log")
+            totals.limited = 1
+        }
+        let isForked = !Generation.firstTransactions(in: source.mysql.logged).subtracting(own(cluster).firstTransaction).isSubset(
+            of: cluster.executed)
+        guard isForked else { return }
+        let emptied = Set(source.mysql.differences(from: cluster.contents.log).filter { $0.row == nil }.map(\.gtid))
+        guard let ghost = cluster.contents.log.first(where: { $0.row != nil && emptied.contains($0.gtid) }) else { return }
+        note("\(cluster.name) has \(ghost.gtid), which another recovery has abandoned")
         totals.limited = 1
     }
 

@@ -31,7 +31,7 @@ extension RecoverySimulation {
             note("\(proxy.name) restarts")
             proxy.restart(endpoints: clusters.map(\.name), readsFile: sabotage != .proxyGoesBack)
         case 7: if cluster.isRunning { sendInventedGeneration(to: cluster) }
-        case 8: if chance(30) { server.mysql.flush() }
+        case 8: if chance(30), !server.hasLostTail { flush(server) }
         case 9: if cluster.hasAuthority { switchOver(cluster, to: server) }
         case 10: if chance(50) { beginMaintenance(in: cluster, of: chance(50) ? "" : server.name) }
         default: if clusters.count > 1, clusters.count < Self.maxClusters { recover() }
@@ -62,10 +62,17 @@ extension RecoverySimulation {
     private func crash(_ server: SharedServer, for seconds: UInt64?) {
         guard server.mysql.isRunning else { return }
         // A disk can lose the last commit, whose GTID the server then uses again.
-        if chance(10), !server.mysql.isBypassing { server.mysql.crashLosingTail() } else { server.mysql.kill() }
+        let losesTail = chance(10) && !server.mysql.isBypassing
+        if losesTail { server.mysql.crashLosingTail() } else { server.mysql.kill() }
+        if losesTail { server.hasLostTail = true }
         server.mysql.isLost = seconds == nil && servers.count { !$0.mysql.isLost } > 1
-        note("\(server.name) \(server.mysql.isLost ? "is lost" : "crashes")")
+        note("\(server.name) \(server.mysql.isLost ? "is lost" : "crashes")\(losesTail ? ", perhaps without its last commit" : "")")
         later((seconds ?? 30) * Self.second) { $0.start(server) }
+    }
+
+    private func flush(_ server: SharedServer) {
+        note("FLUSH at \(server.name)")
+        server.mysql.flush()
     }
 
     private func start(_ server: SharedServer) {

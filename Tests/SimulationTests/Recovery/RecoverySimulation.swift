@@ -25,7 +25,7 @@ final class RecoverySimulation {
         var forcedClaims = 0
         var holds = 0
         var refusedReaders = 0
-        /// Runs that have ended at the known limit of ``RecoverySimulation/checkKnownLimit(_:)``.
+        /// Runs that have ended at one of the limits of ``RecoverySimulation/checkKnownLimits(of:readingFrom:batch:)``.
         var limited = 0
         var rules: Set<String> = []
     }

@@ -31,8 +31,11 @@ import Testing
             "\(runs.count) seeds: \(sum(\.recoveries)) recoveries, \(sum(\.automaticClaims)) automatic and \(sum(\.forcedClaims)) forced claims, "
                 + "\(sum(\.holds)) holds, \(sum(\.refusedReaders)) refused readers, \(sum(\.limited)) runs ended at the known limit")
         guard runs.count >= 300 else { return }
+        #expect(sum(\.limited) * 100 <= runs.count * 3)
         let reached = runs.reduce(into: Set<String>()) { $0.formUnion($1.rules) }
-        #expect((RecoveryRules.names + ComparisonRules.names).filter { !reached.contains($0) } == [])
+        // Only a response that is newer than the node's record of its mark reaches the first rule; RecoveryRulesTests has that case.
+        let missed = (RecoveryRules.names.dropFirst() + ComparisonRules.names).filter { !reached.contains($0) }
+        #expect(missed == [])
     }
 
     @Test(.enabled(if: SimulationTests.runsMutants), arguments: RecoverySabotage.allCases)

@@ -16,6 +16,8 @@ final class SharedServer {
     var isConnected: Bool = false
     /// The transactions that were rolled back here. Its binlog still has their rows.
     var rolledBack: Set<Transaction> = []
+    /// Whether a crash may have taken its last commit. A FLUSH would then get that GTID, which no rule about GTIDs can notice.
+    var hasLostTail: Bool = false
 
     init(number: Int) {
         mysql = SimulatedServer(number: number)

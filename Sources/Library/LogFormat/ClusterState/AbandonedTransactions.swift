@@ -15,7 +15,7 @@ package struct AbandonedTransactions: Hashable, Sendable {
     package var times: ClosedRange<UInt64>?
     /// The files that contain them. It completes "they are saved …", and is empty if there are none.
     package var place: String
-    /// When they were found, in seconds since 1970, if no registered server could have them then. Otherwise nil.
+    /// When they were found, in seconds since 1970, if they were new, and no registered server could have them. Otherwise nil.
     package internal(set) var orphanedAt: UInt64?
 
     package init(generation: Generation, holder: String, gtids: GTIDSet, times: ClosedRange<UInt64>? = nil, place: String = "") {
@@ -25,7 +25,7 @@ package struct AbandonedTransactions: Hashable, Sendable {
 
     fileprivate mutating func add(_ later: AbandonedTransactions) {
         gtids.formUnion(later.gtids)
-        orphanedAt = later.orphanedAt
+        orphanedAt = later.orphanedAt ?? orphanedAt
         if !later.place.isEmpty { place = later.place }
         guard let new = later.times else { return }
         times = min(times?.lowerBound ?? .max, new.lowerBound)...max(times?.upperBound ?? 0, new.upperBound)
@@ -41,7 +41,7 @@ extension ClusterSettings {
         guard var recovery = failover.recovery, recovery.stage == .claimed else { return false }
         var transactions = transactions
         let isAtServer = server != nil || failover.servers.contains { $0.standing == .held || failover.isUncompared($0.serverUUID) }
-        transactions.orphanedAt = isAtServer ? nil : now
+        transactions.orphanedAt = isAtServer || transactions.gtids.isSubset(of: recovery.abandonedGTIDs) ? nil : now
         if let index = recovery.abandoned.firstIndex(where: { ($0.generation, $0.holder) == (transactions.generation, transactions.holder) }
         ) {
             recovery.abandoned[index].add(transactions)

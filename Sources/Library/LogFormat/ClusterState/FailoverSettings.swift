@@ -263,11 +263,18 @@ extension ClusterSettings {
     public mutating func unregister(_ name: String) -> Bool {
         guard mayUnregister(name) else { return false }
         if let server = failover[name], !server.unchecked.isEmpty { failover.uncheckedAtRemoved[server.serverUUID] = server.unchecked }
+        // The old cluster may have got transactions from it that a reader has, and it may be registered again.
+        if failover.awaitsClaim, let server = failover[name] { failover.recovery?.addSources([server.serverUUID], areRegistered: true) }
         failover.servers.removeAll { $0.name == name }
         failover.endMaintenance { $0.server == name }
         guard failover.servers.isEmpty else { return true }
         let old = failover
         failover = FailoverSettings()
+        if old.awaitsClaim {
+            // Nothing else would keep this cluster from acknowledging the commits of a primary that the old cluster still has.
+            upstream.isStarted = false
+            upstream.version += 1
+        }
         // Proxies and hooks refuse a lower epoch.
         failover.retiredEpoch = old.epoch
         // They refuse a lower generation, too. One that was never claimed is given up with the servers.

@@ -15,8 +15,11 @@ extension Generation {
         return set
     }
 
+    /// Whether a GTID is that of the ``firstTransaction`` of any generation.
+    package static func isFirstTransaction(_ gtid: GTID) -> Bool { gtid.source.high >> 32 == sourcePrefix }
+
     /// The members of a set that are the ``firstTransaction`` of any generation.
-    static func firstTransactions(in gtids: GTIDSet) -> GTIDSet {
+    package static func firstTransactions(in gtids: GTIDSet) -> GTIDSet {
         var set = GTIDSet()
         for entry in gtids.entries where entry.source.high >> 32 == sourcePrefix { set.insert(source: entry.source, range: 1...1) }
         return set.intersection(gtids)

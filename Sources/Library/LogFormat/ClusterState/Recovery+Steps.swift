@@ -8,15 +8,16 @@ extension ClusterSettings {
     ///
     /// - Parameters:
     ///   - keepsPrimary: whether the server is the log's primary, and needs no promotion.
-    ///   - log: every committed transaction.
-    package mutating func claim(for name: String, keepsPrimary: Bool, log: GTIDSet, at now: UInt64) -> Bool {
+    ///   - log: the committed transactions that the server is known to have with the same rows, or to lack.
+    ///   - unregistered: the `server_uuid` of each other server that may have been a primary of the old cluster.
+    package mutating func claim(for name: String, keepsPrimary: Bool, log: GTIDSet, unregistered: [String] = [], at now: UInt64) -> Bool {
         guard var recovery = failover.recovery, recovery.stage == .waiting, let last = failover.primary, let server = failover[name],
             !keepsPrimary || failover.openPrimary?.name == name
         else { return false }
-        (recovery.stage, recovery.formerEpoch, recovery.recovered) = (.claimed, last.epoch, log)
-        let registered = failover.servers.map(\.serverUUID)
-        recovery.sources = Set(recovery.sources + registered).sorted()
-        recovery.uncompared = Set(recovery.uncompared + registered).sorted()
+        (recovery.stage, recovery.formerEpoch) = (.claimed, last.epoch)
+        recovery.recovered = recovery.former == .first ? log : recovery.recovered.intersection(log)
+        recovery.addSources(failover.servers.map(\.serverUUID), areRegistered: true)
+        recovery.addSources(unregistered, areRegistered: false)
         failover.recovery = recovery
         upstream.version += 1
         addEvent(HistoryEvent(.member, "the recovered cluster claimed generation \(recovery.generation)"))

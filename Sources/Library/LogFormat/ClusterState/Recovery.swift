@@ -25,7 +25,10 @@ package struct Recovery: Hashable, Sendable {
 
     /// The primary's epoch before the claim; 0 unless this log has made the claim, for servers that are still registered.
     package internal(set) var formerEpoch: UInt64 = 0
-    /// The transactions that the log had at the claim.
+    /// The first sign that the old cluster was still running, as a clause; empty if there was none. This cluster may then be a copy that
+    /// somebody has forgotten, so it never claims its generation by itself.
+    package var signOfLife: String = ""
+    /// The transactions that have the same rows everywhere, even if ``isForked(_:log:)``: those of the log at the first claim.
     package internal(set) var recovered: GTIDSet = GTIDSet()
     /// The transactions with which this generation begins: all that the log had once it had read the primary's, and the
     /// ``Generation/firstTransaction``. Nil until then. All other transactions of the old cluster are abandoned, even if the log gets
@@ -55,17 +58,22 @@ package struct Recovery: Hashable, Sendable {
         self.init(generation: generation, former: failover.generation, forkIndex: forkIndex)
         guard let earlier = failover.recovery else { return }
         (sources, uncompared, abandoned) = (earlier.sources, earlier.uncompared, earlier.abandoned)
+        recovered = earlier.recovered
     }
 
     /// Whether a server or reader is on the other side of an earlier recovery: only it or the log has the ``Generation/firstTransaction``.
-    /// After the end of the ``recovered`` log, that recovery may have given empty transactions to GTIDs. So equal GTIDs beyond that log
-    /// do not prove equal rows.
+    /// That recovery may have given empty transactions to GTIDs, so equal GTIDs beyond ``recovered`` do not prove equal rows.
     ///
     /// - Parameter log: every committed transaction.
     package func isForked(_ gtids: GTIDSet, log: GTIDSet) -> Bool {
         let own = generation.firstTransaction
         return stage == .claimed && !own.isSubset(of: gtids)
             && Generation.firstTransactions(in: gtids) != Generation.firstTransactions(in: inherited ?? log).subtracting(own)
+    }
+
+    mutating func addSources(_ serverUUIDs: [String], areRegistered: Bool) {
+        sources = Set(sources + serverUUIDs).sorted()
+        if areRegistered { uncompared = Set(uncompared + serverUUIDs).sorted() }
     }
 
     /// Sets ``formerMembers`` from the recovered log. Only those of the last cluster that had authority count as voters.
@@ -101,7 +109,7 @@ extension Recovery {
     private enum Tag {
         static let generation: UInt16 = 1, former: UInt16 = 2, stage: UInt16 = 3, forkIndex: UInt16 = 4, signature: UInt16 = 5
         static let formerEpoch: UInt16 = 6, recovered: UInt16 = 7, inherited: UInt16 = 8, continuingUUID: UInt16 = 9
-        static let source: UInt16 = 10, uncompared: UInt16 = 11, abandoned: UInt16 = 12
+        static let source: UInt16 = 10, uncompared: UInt16 = 11, abandoned: UInt16 = 12, signOfLife: UInt16 = 13
         static let formerMembers: UInt16 = 20
     }
 
@@ -112,6 +120,7 @@ extension Recovery {
         writer.field(Tag.stage, stage.rawValue)
         writer.field(Tag.forkIndex, forkIndex)
         if !signature.isEmpty { writer.field(Tag.signature, signature) }
+        if !signOfLife.isEmpty { writer.field(Tag.signOfLife, signOfLife) }
         if formerEpoch > 0 { writer.field(Tag.formerEpoch, formerEpoch) }
         if !recovered.isEmpty { writer.field(Tag.recovered, recovered.encoded()) }
         if let inherited { writer.field(Tag.inherited, inherited.encoded()) }
@@ -133,6 +142,7 @@ extension Recovery {
             case Tag.stage: stage = try fields.word(value)
             case Tag.forkIndex: forkIndex = try fields.integer(value)
             case Tag.signature: signature = value.array
+            case Tag.signOfLife: signOfLife = value.string
             case Tag.formerEpoch: formerEpoch = try fields.integer(value)
             case Tag.recovered: recovered = try GTIDSet(decoding: value)
             case Tag.inherited: inherited = try GTIDSet(decoding: value)

@@ -32,7 +32,9 @@ extension FailoverDecision {
         /// These GTIDs were rolled back at another server, and this server lacks their rows, so they no longer keep it from serving.
         case checked(GTIDSet, of: String)
         /// Claim the generation of a recovery for this server; see ``FailoverDecision/claim(for:)``.
-        case claim(String, keepsPrimary: Bool, log: GTIDSet)
+        case claim(String, keepsPrimary: Bool, log: GTIDSet, unregistered: [String])
+        /// See ``Recovery/signOfLife``.
+        case signOfLife(String)
         /// The log has all transactions of the first primary after a recovery; see ``Recovery/inherited``.
         case inherit(GTIDSet, isPrimaryWritable: Bool)
         /// A server has no transactions that only the old cluster had. If it was a primary there, it has to rejoin.
@@ -80,7 +82,9 @@ extension FailoverDecision.Change {
         case .beginReset(let name, let kept): return settings.beginReset(of: name, keeping: kept)
         case .endReset(let name): return settings.endReset(of: name)
         case .checked(let gtids, let name): settings.recordCheck(of: gtids, at: name)
-        case .claim(let name, let keeps, let log): return settings.claim(for: name, keepsPrimary: keeps, log: log, at: now)
+        case .claim(let name, let keeps, let log, let unregistered):
+            return settings.claim(for: name, keepsPrimary: keeps, log: log, unregistered: unregistered, at: now)
+        case .signOfLife(let clause): settings.failover.recovery?.signOfLife = clause
         case .inherit(let log, let isWritable): return settings.inherit(log, isPrimaryWritable: isWritable)
         case .compared(let name, let rejoins):
             return settings.recordComparison(of: name) && (!rejoins || settings.setStanding(.fenced, of: name))

@@ -38,7 +38,9 @@ extension FailoverDecision {
 
     /// The entry that claims the generation for a server.
     package func claim(for name: String) -> Change {
-        .claim(name, keepsPrimary: view.settings[name].map(keepsPrimary) == true, log: view.log)
+        .claim(
+            name, keepsPrimary: view.settings[name].map(keepsPrimary) == true, log: hasFollowedOtherRecovery(name) ? GTIDSet() : view.log,
+            unregistered: unregisteredSources)
     }
 
     /// Why even `failover --force` does not claim the generation for a server, as a clause; nil if it does. If no server can be promoted at
@@ -52,7 +54,10 @@ extension FailoverDecision {
     /// Why only an operator may claim the generation for a server, as clauses; empty if the leader may.
     package func obstaclesToClaim(for name: String) -> [String] {
         guard let server = view.settings[name], let facts = observed(name) else { return ["\(name) does not respond"] }
-        var obstacles = view.signsOfLife + silentServers.map { "\($0) does not respond" }
+        let earlierSign = view.settings.recovery.flatMap { $0.signOfLife.isEmpty ? nil : "earlier, \($0.signOfLife)" }
+        var obstacles = view.signsOfLife.isEmpty ? [earlierSign].compactMap(\.self) : view.signsOfLife
+        obstacles += silentServers.map { "\($0) does not respond" } + [unknownPrimary(besides: server)].compactMap(\.self)
+        if hasFollowedOtherRecovery(name) { obstacles.append("\(name) has followed a recovery that this log does not know") }
         for other in view.settings.servers where other.name != name && !other.isLeaving {
             if case let lacked = transactions(of: other, lackedBy: server), !lacked.isEmpty {
                 obstacles.append("\(other.name) has transactions that \(name) lacks")
@@ -73,7 +78,20 @@ extension FailoverDecision {
     /// What a claim for a server gives up or leaves to the operator, as clauses.
     package func consequencesOfClaim(for name: String) -> [String] {
         guard let server = view.settings[name] else { return [] }
-        var clauses = view.signsOfLife.isEmpty ? [] : ["it stops the cluster from before the recovery, which seems to be running"]
+        var clauses: [String] = []
+        if !view.signsOfLife.isEmpty || view.settings.recovery?.signOfLife != "" {
+            clauses.append("it stops the cluster from before the recovery, which was seen running")
+        }
+        if let sign = unknownPrimary(besides: server) {
+            clauses.append("it cannot fence a primary that was registered after the end of this log, so stop that one first: \(sign)")
+        }
+        for bypassed in view.bypasses.compactMap(self.server(of:)) where silentServers.contains(bypassed.name) {
+            clauses.append("\(bypassed.name) has a bypass and confirms commits as long as it runs, so stop it first")
+        }
+        if hasFollowedOtherRecovery(name) {
+            clauses.append("this log may have transactions that another recovery has abandoned, so prefer that cluster's data or archive")
+        }
+        if needsReset(server) { clauses.append("it deletes the binlog files of \(name)") }
         for other in view.settings.servers where other.name != name {
             let lacked = transactions(of: other, lackedBy: server)
             if !lacked.isEmpty { clauses.append("it abandons these transactions of \(other.name): \(lacked.brief)") }
@@ -84,6 +102,25 @@ extension FailoverDecision {
         if case let own = local(to: server), !own.isEmpty { clauses.append("it accepts what was written to \(name) alone: \(own.brief)") }
         if let reason = delayAfterClaim(for: server, ignoringChecks: false) { clauses.append("\(name) is not ready: \(reason)") }
         return clauses
+    }
+
+    /// Whether a server has the first transaction of a generation that the log lacks. That generation may have abandoned the end of the log.
+    private func hasFollowedOtherRecovery(_ name: String) -> Bool {
+        !Generation.firstTransactions(in: observed(name)?.received ?? GTIDSet()).isSubset(of: view.log)
+    }
+
+    /// The `server_uuid` of each unregistered server from which a registered one has more than the log.
+    private var unregisteredSources: [String] {
+        let later = view.settings.servers.reduce(GTIDSet()) { $0.union(observed($1.name)?.received ?? GTIDSet()) }.subtracting(view.log)
+        let sources = later.subtracting(Generation.firstTransactions(in: later)).entries.map { "\($0.source)" }
+        return Set(sources).subtracting(view.settings.servers.map(\.serverUUID) + ["\(ErrantRollback.ownSource)"]).sorted()
+    }
+
+    /// What suggests that the last primary is a server that the log does not know, as a clause; nil if nothing does.
+    private func unknownPrimary(besides heir: RegisteredServer) -> String? {
+        guard observed(heir.name).map({ $0.isReadOnly || $0.isReplicating }) == true else { return nil }
+        if let source = unregisteredSources.first { return "the servers have new transactions of the unregistered server \(source)" }
+        return view.settings.servers.allSatisfy { observed($0.name)?.isReplicating == true } ? "all registered servers are replicas" : nil
     }
 
     /// Why a server would not accept writes soon after the claim, as a clause; nil if it would.

@@ -53,7 +53,7 @@ struct FailoverMemory: Sendable {
         }
         // A claim does not continue the old cluster's switchover, so it must not revert to the former primary.
         wasLeaving = step.step == .leaving && view[step.server].facts?.isSuperReadOnly == true && !view.settings.awaitsClaim
-        let isWatching = view.settings.awaitsClaim && view.signsOfLife.isEmpty && FailoverDecision(view).silentServers.isEmpty
+        let isWatching = view.settings.awaitsClaim && FailoverDecision(view).silentServers.isEmpty
         watchedSince = isWatching ? watchedSince ?? now : nil
         view.watchSeconds = (now - (watchedSince ?? now)).inSeconds
         view.switchoverAge = switchoverAt.map { (now - $0).inSeconds }

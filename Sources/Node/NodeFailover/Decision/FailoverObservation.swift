@@ -73,7 +73,9 @@ extension FailoverDecision.View {
 
     private mutating func setGenerations(from seen: FailoverObservation) {
         let own = settings.recovery?.generation ?? .first
-        isReplaced = seen.generations.isReplaced || seen.responses.values.contains { $0.facts.generation ?? .first > own }
+        isReplaced =
+            seen.generations.isReplaced
+            || seen.responses.contains { settings[$0]?.serverUUID == $1.facts.serverUUID && $1.facts.generation ?? .first > own }
         guard let recovery = settings.recovery else { return }
         (signsOfLife, reports) = (seen.generations.signsOfLife, seen.generations.reports)
         if settings.isInheriting { lossRisk = "the recovered cluster has not read all its transactions yet" }

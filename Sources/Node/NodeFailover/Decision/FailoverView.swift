@@ -53,7 +53,7 @@ extension FailoverDecision {
         package var isReplaced: Bool = false
         /// What has shown in the last seconds that the cluster from before a recovery still runs, as clauses.
         package var signsOfLife: [String] = []
-        /// For how long all servers have responded without one of the ``signsOfLife``, in seconds.
+        /// For how long all servers have responded while the cluster waits for its claim, in seconds.
         var watchSeconds: Double = 0
         /// What replaced nodes and archive timelines have, and the log lacked when they were asked.
         package var reports: [AbandonedTransactions] = []

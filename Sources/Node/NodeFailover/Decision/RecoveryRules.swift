@@ -15,6 +15,7 @@ struct RecoveryRules: RuleList {
     static let rules: [Rule<Self>] = [
         Rule("decide nothing in a replaced cluster") { $0.view.isReplaced ? .wait(for: "nothing, because the cluster was replaced") : nil },
         Rule("leave a cluster alone that was never recovered") { $0.view.settings.recovery == nil ? .idle : nil },
+        Rule("record that the old cluster runs", \.recordSignOfLife),
         Rule("claim the generation", \.claim),
         Rule("mark a server", \.mark),
         Rule("end a bypass of the old cluster", \.endBypass),
@@ -29,6 +30,11 @@ struct RecoveryRules: RuleList {
     private var ready: [(server: RegisteredServer, facts: ObservedServer)] {
         view.settings.servers.filter { !$0.isLeaving && view[$0.name].isReady }
             .compactMap { server in decision.observed(server.name).map { (server, $0) } }
+    }
+
+    private var recordSignOfLife: Action? {
+        guard view.settings.awaitsClaim, view.settings.recovery?.signOfLife == "" else { return nil }
+        return view.signsOfLife.first.map { .change(.signOfLife($0)) }
     }
 
     private var claim: Action? {
@@ -77,12 +83,16 @@ struct RecoveryRules: RuleList {
 
     /// The servers that had these transactions may be lost. A reader may have them nevertheless, and their GTIDs must not be used again.
     private var recordReport: Action? {
-        guard let recovery = view.settings.recovery, recovery.inherited != nil, let primary = view.settings.openPrimary,
-            let facts = decision.observed(primary.name)
-        else { return nil }
+        guard let recovery = view.settings.recovery, let inherited = recovery.inherited, let primary = view.settings.openPrimary else {
+            return nil
+        }
         for var report in view.reports {
-            report.gtids = report.gtids.subtracting(view.log).subtracting(facts.expected)
-            if primary.serverUUID == recovery.continuingUUID { report.gtids.subtract(report.gtids.committed(at: primary.serverUUID)) }
+            // A node that has read the new primary for a moment has some of this generation's transactions.
+            let hasFollowed = recovery.generation.firstTransaction.isSubset(of: report.gtids)
+            report.gtids.subtract(hasFollowed ? view.log : inherited.union(view.log.committed(at: recovery.continuingUUID)))
+            if hasFollowed || primary.serverUUID == recovery.continuingUUID {
+                report.gtids.subtract(report.gtids.committed(at: primary.serverUUID))
+            }
             let recorded = recovery.abandoned.first { ($0.generation, $0.holder) == (report.generation, report.holder) }
             guard !report.gtids.isSubset(of: recorded?.gtids ?? GTIDSet()) else { continue }
             return .change(.abandon(report, emptied: decision.emptied(among: report.gtids), hold: nil))

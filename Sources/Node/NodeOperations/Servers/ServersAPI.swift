@@ -100,6 +100,11 @@ struct ServersAPI: ServersBackend {
     }
 
     func removeServer(_ name: String) async throws(AdminError) -> ServersAnswer {
+        if case let view = failover.view(), view.settings.awaitsClaim, let sign = view.signsOfLife.first {
+            throw AdminError(
+                .conflict, code: .changeInProgress, message: "the servers belong to the cluster from before the recovery: \(sign)",
+                hint: "For a copy without servers, run kingbus-ctl recover again with --detached.")
+        }
         try await proposer.change { settings in
             guard settings.failover[name] != nil, !settings.unregister(name) else { return }
             throw AdminError.isPrimary(name)

@@ -9,25 +9,26 @@ extension ReplicaRequest {
     /// and nobody would notice.
     func refusal(afterRecoveryOf state: LogState) -> DumpFailure? {
         let failover = state.settings.failover
-        guard let recovery = failover.recovery else { return nil }
+        guard failover.recovery != nil else { return nil }
         // The leader compares a registered server itself. After a rollback, such a server still has the abandoned GTIDs.
         guard !failover.servers.contains(where: { $0.serverUUID == replicaUUID }) else {
             return failover.awaitsClaim || failover.isUncompared(replicaUUID) ? .uncompared : nil
         }
         // A tool without a server_id keeps no state. Its GTID set only selects transactions.
         guard let held, serverID != 0 else { return nil }
-        let isSettled = recovery.generation.firstTransaction.isSubset(of: state.executed)
+        // The next generation that the reader would enter may also be an earlier one than this cluster's.
+        let isSettled = !Generation.firstTransactions(in: state.executed).isSubset(of: held)
         let abandoned = failover.abandoned(atReader: held).union(isSettled ? transactionsOfOldCluster(beyond: state) : GTIDSet())
         return abandoned.isEmpty ? nil : .abandoned(abandoned)
     }
 
-    /// Sets ``checkedAgainAt`` if the log may still get the reader's last transactions from the primary. Such a reader is not refused
+    /// Sets ``isCheckPostponed`` if the log may still get the reader's last transactions from the primary. Such a reader is not refused
     /// meanwhile, because a replica stops for good after a few refusals.
     mutating func postponeCheck(afterRecoveryOf state: LogState) {
         guard serverID != 0, let first = state.settings.failover.recovery?.generation.firstTransaction, !first.isSubset(of: state.executed),
             !transactionsOfOldCluster(beyond: state).isEmpty
         else { return }
-        checkedAgainAt = first
+        isCheckPostponed = true
     }
 
     /// The reader's transactions that the log lacks, unless it has followed this generation. Its own transactions, and those of its other

@@ -45,8 +45,8 @@ struct ReplicaRequest: Sendable {
     var typedName: [UInt8]?
     /// Set if only the present upstream knows whether the place is one of its own.
     var uncheckedPosition: AmbiguousPosition?
-    /// The first transaction of a recovered cluster, if the reader must connect again before it gets that; otherwise nil.
-    var checkedAgainAt: GTIDSet?
+    /// Whether the reader must connect again before it gets the first transaction of a generation.
+    var isCheckPostponed: Bool = false
 
     /// Whether a FORMAT_DESCRIPTION must follow a ROTATE inside a file, too.
     ///
