@@ -30,8 +30,9 @@ extension IntegrationTests {
             try await site["db1"].waitForSavedGenerationMark()
 
             // A server with the mark of a later recovery, such as a rehearsal, must not stop the cluster by being added.
-            try await site.insist("servers", "remove", "db1", "--yes")
             let mark = try await site["db1"].value("SELECT @@init_replica")
+            try await site.insist("servers", "remove", "db1", "--yes")
+            #expect(try await site["db1"].value("SELECT LENGTH(@@init_replica)") == "0")
             try await site["db1"].execute("SET PERSIST init_replica = '\(mark.replacing(/id=[0-9]+/, with: "id=4000000000"))'")
             let password = try site.folder.writePrivate(site.account.password, to: "again")
             let url = site.url(of: "db1", user: site.account.name)
@@ -141,7 +142,7 @@ extension IntegrationTests {
             try await expectReaders()
         }
 
-        @Test("a copy disturbs nothing while the cluster lives, and takes over once its hosts are silent")
+        @Test("a copy disturbs nothing while the cluster lives, and needs an operator even after its hosts are silent")
         func besideLivingCluster() async throws {
             let site = try await Site.forFailover(layout: .loopback)
             let (db1, node) = (site["db1"], site.cluster["n3"])
@@ -151,17 +152,27 @@ extension IntegrationTests {
             }
             // The names of the files are then Kingbus's own, which the old cluster could use again.
             for name in ["db2", "db1"] { try await site.change(to: name) }
+            try await site.settleServers()
             try await site.stopBackupNode()
             try await site.commit(1...2, at: "db1")
             let dump = try await dumps()
             try await site.recoverBackupNode()
             try await node.waitToReport("the living leader") { $0.alerts.contains { $0.message.contains("reads the binlog of db1") } }
+            // Neither a script that was written for an ordinary failover, nor its request, is a consent.
+            let script = try await Command.run(
+                try Repository.program("kingbus-ctl"), ["failover", "--force", "--to", "db1", "--admin", node.adminURL])
+            #expect(script.errors.contains("--yes") && script.errors.contains("it stops the cluster"), "\(script.errors)")
+            await #expect(throws: (any Error).self) { try await node.change("POST", "/v1/failover", #"{"force":true,"to":"db1"}"#) }
             try await site.commit(3...3, at: "db1")
             #expect(try await dumps() == dump)
             #expect(try await db1.value("SELECT LENGTH(@@init_replica)") == "0")
 
             // The server keeps the dump of a stopped process, as it does if the host has lost power.
             for name in ["n1", "n2"] { site.cluster.pause(name) }
+            try await node.waitToReport("that it has seen the old cluster") { $0.alerts.contains { $0.message.contains(": earlier, ") } }
+            #expect(try await db1.value("SELECT LENGTH(@@init_replica)") == "0")
+            try await Command.succeed(
+                try Repository.program("kingbus-ctl"), ["failover", "--force", "--to", "db1", "--yes", "--admin", node.adminURL])
             try await db1.waitForSavedGenerationMark()
             try await site.commit(4...4, at: "db1")
             for name in ["n1", "n2"] { site.cluster.resume(name) }

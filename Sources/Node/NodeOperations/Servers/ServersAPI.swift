@@ -100,6 +100,11 @@ struct ServersAPI: ServersBackend {
     }
 
     func removeServer(_ name: String) async throws(AdminError) -> ServersAnswer {
+        if case let view = failover.view(), view.settings.awaitsClaim, let sign = view.signsOfLife.first {
+            throw AdminError(
+                .conflict, code: .changeInProgress, message: "the servers belong to the cluster from before the recovery: \(sign)",
+                hint: "For a copy without servers, run kingbus-ctl recover again with --detached.")
+        }
         try await proposer.change { settings in
             guard settings.failover[name] != nil, !settings.unregister(name) else { return }
             throw AdminError.isPrimary(name)
@@ -114,7 +119,7 @@ struct ServersAPI: ServersBackend {
             await failover.awaitNewResponse(of: name)
             try observer.serverOverview().requireReadOnly(name)
         }
-        if committed.snapshot.state.settings.failover.needsRecloneAfterRecovery(server) {
+        if server.standing == .held, FailoverDecision(failover.view()).needsRecloneAfterRecovery(server) {
             throw .notUndoable(server, "the recovered cluster may have other transactions with their GTIDs")
         }
         // The attempt would only take the server away from its readers.

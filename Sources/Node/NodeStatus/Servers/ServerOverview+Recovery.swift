@@ -51,7 +51,8 @@ extension ServerOverview {
             }
             return AlertAnswer(
                 code: .transactionsAbandoned, subject: transactions.holder, message: transactions.summary,
-                hint: "They may have been confirmed to clients, so reapply the changes you need on the primary. \(ending)")
+                hint: "They may have been confirmed to clients, so reapply the changes you need on the primary. "
+                    + "Their GTIDs are taken there, so mysqlbinlog needs --skip-gtids. \(ending)")
         }
     }
 
@@ -78,6 +79,19 @@ extension ServerOverview {
                 hint: alert.hint)
         }
         return server
+    }
+
+    /// Refuses a claim with consequences that the operator has not seen. A server may have returned while the question was open, or the
+    /// request may have been meant for the living cluster.
+    package func checkConsent(of request: FailoverRequest, toClaimFor server: RegisteredServer) throws(AdminError) {
+        let consequences = decision.consequencesOfClaim(for: server.name)
+        // The details after a colon are not compared, because they change with each commit of a running server.
+        if let accepted = request.accepts, consequences.allSatisfy({ accepted.contains($0.prefix { $0 != ":" }) }) { return }
+        throw AdminError(
+            .conflict, code: .changeInProgress,
+            message: (["the cluster was recovered, and the request does not accept what continuing gives up"] + consequences)
+                .joined(separator: "; "),
+            hint: "Run \(Self.claimCommand(for: server.name)), which shows that and asks.")
     }
 
     /// The dry run of ``heir(for:)``.

@@ -9,7 +9,7 @@ import Testing
 @testable import NodeStatus
 
 /// The site of ``ServerSamples`` after a `recover`. The log has db1's transactions 1 to 10.
-struct RecoveryDecisionTests {
+struct RecoveryRulesTests {
     private static let generation = Generation(after: .first, at: 1_800_000_000, random: 7)
 
     private struct Site {
@@ -101,14 +101,44 @@ struct RecoveryDecisionTests {
         #expect(plan.next == "db3" && plan.warning == "it abandons these transactions of db2: \(ServerSamples.set("db1:12-13")); \(silent)")
         #expect(try site.overview.plan(for: FailoverRequest(to: "db2")).refusal == alert.message)
         #expect(throws: AdminError.self) { try site.overview.heir(for: FailoverRequest(to: "db1", force: true)) }
+
+        let accepted = [(plan.warning, true), (plan.warning?.replacing("12-13", with: "12"), true), (silent, false), (nil, false)]
+        for (warning, isEnough) in accepted {
+            var request = FailoverRequest(to: "db3", force: true)
+            request.accepts = warning
+            let heir = try site.overview.heir(for: request)
+            #expect(((try? site.overview.checkConsent(of: request, toClaimFor: heir)) != nil) == isEnough)
+        }
     }
 
     @Test func `a sign of life leaves the claim to an operator`() throws {
         var site = Site()
         site.view.signsOfLife = ["kb2 and kb3 have a quorum"]
+        #expect(try site.advance() == .wait(for: "an operator to continue the recovery"))
+        site.view.signsOfLife = []
         #expect(site.next == .wait(for: "an operator to continue the recovery"))
         let plan = try site.overview.plan(for: FailoverRequest(to: "db1", force: true))
         #expect(plan.next == "db1" && plan.warning?.hasPrefix("it stops the cluster from before the recovery") == true)
+    }
+
+    @Test func `a primary that the log does not know leaves the claim to an operator`() throws {
+        var site = Site()
+        site.view["db1"].facts = ServerSamples.facts("db2")
+        site.view["db1"].facts?.serverUUID = ServerSamples.uuid("db1")
+        #expect(FailoverDecision(site.view).obstaclesToClaim(for: "db1") == ["all registered servers are replicas"])
+        site.restart("db1")
+        site.set("db1", has: "db1:1-10,\(ServerSamples.uuid("db4")):1")
+        #expect(site.next == .wait(for: "an operator to continue the recovery"))
+        try site.commit(FailoverDecision(site.view).claim(for: "db1"))
+        #expect(site.settings.failover.recovery?.sources.contains(ServerSamples.uuid("db4")) == true)
+    }
+
+    @Test func `a waiting cluster whose servers are removed does not read their primary`() {
+        var site = Site()
+        _ = site.settings.unregister("db3")
+        #expect(site.settings.failover.isUncompared(ServerSamples.uuid("db3")))
+        for name in ["db2", "db1"] { _ = site.settings.unregister(name) }
+        #expect(!site.settings.failover.awaitsClaim && !site.settings.upstream.isStarted)
     }
 
     @Test func `a named server that lacks transactions of the log catches up first`() throws {
