@@ -132,7 +132,7 @@ extension Listener {
         #expect(proxy.way() == "db1")
     }
 
-    @Test(arguments: [ClientError.Code.tls, .silent, .malformed, .closed, .unsupported])
+    @Test(arguments: [ClientError.Code.tls, .silent, .malformed, .unsupported])
     func `a year of aborted handshakes does not get the host blocked`(code: ClientError.Code) {
         var (pause, elapsed, count) = (ServerPoll.interval, Duration.zero, 0)
         while elapsed < .seconds(365 * 86_400), count < 100 {

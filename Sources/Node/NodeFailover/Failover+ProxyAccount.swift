@@ -40,7 +40,7 @@ extension Failover {
     package func setProxyAccount(password: String, isNew: Bool, at primary: RegisteredServer) async throws(NodeError) {
         try await withTarget(primary, within: Self.accountTimeout) { (target) throws(ServerTaskError) in
             let session = try ServerSession(at: target)
-            try target.confirm()
+            try session.confirm()
             // A replica with a filter may lack the account, and its replication must not stop for that.
             try session.runTogether([
                 "\(isNew ? "CREATE USER IF NOT EXISTS" : "ALTER USER IF EXISTS") \(ProxyAccount.name) IDENTIFIED WITH caching_sha2_password "
@@ -60,7 +60,9 @@ extension Failover {
 
     package func dropProxyAccount(at primary: RegisteredServer) async throws(NodeError) {
         try await withTarget(primary, within: Self.accountTimeout) { (target) throws(ServerTaskError) in
-            try ServerSession(at: target).runTogether([ProxyAccount.dropStatement])
+            let session = try ServerSession(at: target)
+            try session.confirm()
+            try session.runTogether([ProxyAccount.dropStatement])
         }
     }
 }

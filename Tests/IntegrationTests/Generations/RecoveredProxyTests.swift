@@ -93,6 +93,15 @@ extension IntegrationTests {
             try await site.insist("maintenance", "off", "db3")
             #expect(!proxy.log.contains("closing all connections"), "\(proxy.log)")
 
+            // Semi-sync with a timeout is no promotion.
+            try await site.insist("maintenance", "on", "db2", "--for", "1h", "--reason", "test")
+            try await site["db2"].execute(
+                "STOP REPLICA; SET GLOBAL rpl_semi_sync_source_timeout = 10000, rpl_semi_sync_source_enabled = ON, read_only = OFF")
+            try await eventually("the proxy to leave") { proxy.log.contains("closing all connections: db2 is writable") }
+            try await site["db2"].execute("SET GLOBAL super_read_only = ON; SET GLOBAL rpl_semi_sync_source_enabled = OFF; START REPLICA")
+            try await site.insist("maintenance", "off", "db2")
+            try await proxy.waitToLead(proxy.writers, to: "db1")
+
             // The former primary stays writable, and the proxy reaches it.
             try await site.settleServers()
             site.link(to: "db1").cut(from: site.cluster.nodes)
@@ -156,9 +165,7 @@ extension IntegrationTests {
             }
             for name in site.hosts.prefix(3) + ["proxy"] { #expect(!site.folder.text("\(name).log").contains("Kb0-")) }
 
-            try await eventually("db1 to replicate") {
-                try await site.succeed("-c", "shop", "leave", "--dry-run").contains("drop the account")
-            }
+            try await site.waitFor("db1 to rejoin", "leave", "--dry-run") { $0.status == .code(0) && $0.text.contains("drop the account") }
             _ = try site.folder.writePrivate(Site.plainReplicaUser.password, to: "plain")
             try await site.succeed("-c", "shop", "leave", "--yes", "--replica-user", "plain", "--replica-password-file", "plain")
             try await eventually("the account to be dropped everywhere") { try await accounts() == "0" }

@@ -56,7 +56,11 @@ enum AdminSamples {
                 readOnly: false, lagSeconds: nil, missingGTIDSet: "", surplusGTIDSet: nil, reachedBy: ["n1", "n2"], problems: ["p"])
         ], primary: primary, automatic: true, waitsFor: nil)
 
-    static let primary = PrimaryAnswer(server: "db1", address: "db1:3306", epoch: 4, step: .open)
+    static let primary = {
+        var primary = PrimaryAnswer(server: "db1", address: "db1:3306", epoch: 4, step: .open)
+        primary.cluster = "c1"
+        return primary
+    }()
 
     static let retention = RetentionAnswer(retainBytes: 4096, retainAge: nil)
 

@@ -65,6 +65,8 @@ extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, Failove
         let sender = query.sender.map { "\($0.name) \($0.run) \($0.sequence)\($0.isStopping ? " stopping" : "")" }
         var answer = RoutingAnswer(primary: AdminSamples.primary, index: query.index)
         answer.tag = "\(query.after ?? "-") \(query.epoch) \(sender ?? "-")"
+        (answer.generation, answer.replaced, answer.recovering, answer.password) = ("1-1.", false, false, "p")
+        answer.servers = [RoutedServer(name: "db1", address: "db1:3306", serverUUID: "u1")]
         return answer
     }
 

@@ -46,7 +46,7 @@ import Testing
         let fixture = AdminFixture()
         #expect(
             try await fixture.ask(.get, "/v1/primary").text == """
-                {"address":"db1:3306","epoch":4,"server":"db1","step":"open"}
+                {"address":"db1:3306","cluster":"c1","epoch":4,"server":"db1","step":"open"}
 
                 """)
         #expect(try await fixture.ask(.get, "/v1/primary?after=8").decoded(as: PrimaryAnswer.self).epoch == 9)

@@ -5,7 +5,7 @@ import LogFormat
 enum ServerReport: Hashable, Sendable {
     struct Facts: Hashable, Sendable {
         var isWritable: Bool
-        /// Whether its commits wait for an ACK, which only the cluster's primary gets.
+        /// Whether its commits wait without a time limit for an ACK, which only the cluster's primary gets.
         var waitsForACK: Bool = false
         /// Whether it has the mark of a bypass whose primary it is.
         var isBypassing: Bool = false
