@@ -103,7 +103,8 @@ package struct RecoverPlan: Sendable {
             guard timeline.clusterID == node.state.clusterID else {
                 throw ToolError(
                     .usage, file: finding.url,
-                    "the archive belongs to cluster \(timeline.clusterID), and the node to cluster \(node.state.clusterID)")
+                    "the archive belongs to cluster \(timeline.clusterID), and the node to cluster \(node.state.clusterID)",
+                    hint: "if the node was started empty by mistake, move the contents of \(request.directory) elsewhere")
             }
             finding.advance = try ArchiveAdvance(of: timeline, in: store, over: node, for: request)
         } else {

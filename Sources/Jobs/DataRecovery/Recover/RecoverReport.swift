@@ -112,7 +112,7 @@ struct RecoverReport {
         if !answering.isEmpty {
             let outcome: String =
                 settings.failover.awaitsClaim
-                ? "The new cluster changes nothing while the old one is running. For a copy, use --detached."
+                ? "If the old cluster is still running, this one can replace it. For a copy or a rehearsal, use --detached."
                 : "If the old cluster is still running, use --detached. Without that option, the primary would disconnect the two clusters "
                     + "in turn, and each cluster would acknowledge commits that the other does not have."
             warnings.append("something is listening at the addresses of \(answering.sorted().joined(separator: ", ")). \(outcome)")
@@ -159,7 +159,9 @@ struct RecoverReport {
             steps.append(
                 "Resume archiving: kingbus-ctl archive resume. If this cluster is only a copy, run kingbus-ctl archive off instead.")
         }
-        return steps + ["Add the other nodes, with empty data directories."]
+        // A replaced node's log shows which transactions were abandoned, so it must not be emptied.
+        let state = settings.failover.awaitsClaim ? ". An old node can keep its data directory" : ", with empty data directories"
+        return steps + ["Add the other nodes\(state). Do not run recover on them."]
     }
 
     /// The commands that set everything that is encrypted with the secret.

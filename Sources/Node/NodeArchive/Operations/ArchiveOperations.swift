@@ -158,7 +158,9 @@ package final class ArchiveOperations: Sendable {
         guard let owner, owner.clusterID != clusterID else { return }
         throw ArchiveRefusal(
             .otherCluster, "\(archive.location(of: "\(owner.id)")) belongs to cluster \(owner.clusterID), not to cluster \(clusterID)",
-            hint: "Use a separate prefix or directory for each cluster.")
+            hint:
+                "Use a separate prefix or directory for each cluster. If these nodes replace lost ones, they have formed a new cluster by "
+                + "mistake: stop and empty them, and run kingbus-ctl recover --from-archive on one.")
     }
 
     // MARK: - Resume
