@@ -45,6 +45,8 @@ final class RecoverySimulation {
     var totals = Totals()
 
     let servers: [SharedServer]
+    /// A server whose applier lags until the faults end, so that its relay log has transactions at a recovery.
+    let slowServer: SharedServer?
     var clusters: [SimulatedCluster] = []
     var proxies: [SimulatedProxy] = []
     var reader = SimulatedReader()
@@ -73,6 +75,7 @@ final class RecoverySimulation {
         hasArchive = !seed.isMultiple(of: 3)
         isPatient = seed % 5 < 2
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SharedServer.init)
+        slowServer = seed.isMultiple(of: 4) ? servers.last : nil
         var state = LogState(
             clusterID: .zero, serverID: 1, serverUUID: .zero, membership: Membership(), settings: ClusterSettings(segmentSize: 1 << 20))
         state.settings.raiseFeatureLevel(to: .supported)
@@ -145,7 +148,7 @@ final class RecoverySimulation {
     /// A replica receives from the node that is its source, under the conditions of `MySQLService`, and applies its relay log.
     private func feed(_ server: SharedServer) {
         later(draw(100_000...500_000)) { $0.feed(server) }
-        server.applyRelayLog(limit: chance(20) ? 0 : 20)
+        server.applyRelayLog(limit: server === slowServer && !isHealed ? (chance(40) ? 1 : 0) : chance(20) ? 0 : 20)
         server.isConnected = false
         let mysql = server.mysql
         guard mysql.isRunning, mysql.isReplicating, let cluster = clusters.first(where: { $0.address == mysql.source }), cluster.isRunning,

@@ -50,7 +50,7 @@ struct HookSchedule: Sendable {
     /// Queues the calls for new events, and sets in the view whether the decision must wait. `settings` must not be older than the view.
     mutating func update(_ view: inout FailoverDecision.View, _ settings: ClusterSettings, at now: NIODeadline) {
         guard hasHook else { return }
-        // The hook may move addresses or power off servers of the cluster that has authority.
+        // The hook may move addresses or power off servers that another cluster manages.
         guard view.hasAuthority else { return (gate, queue) = (nil, []) }
         queueNewEvents(settings)
         updateGate(view, settings, at: now)

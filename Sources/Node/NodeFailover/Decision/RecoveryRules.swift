@@ -2,7 +2,7 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The first list of the ``FailoverDecision``: who has authority over the servers, and how a recovered cluster takes them over.
+/// The first list of the ``FailoverDecision``: which cluster may change the servers, and how a recovered cluster takes them over.
 ///
 /// A recovered log may be older than the servers, and the old cluster may still run. So the leader goes through these stages:
 /// 1. It changes nothing until it claims its generation for one server; see ``FailoverDecision/claim(for:)``.

@@ -110,7 +110,7 @@ extension ServerSession {
         try runTogether(statements + ["STOP REPLICA IO_THREAD", change] + (starts ? ["START REPLICA IO_THREAD"] : []))
     }
 
-    private func replica() throws(ServerTaskError) -> ReplicaServer {
+    func replica() throws(ServerTaskError) -> ReplicaServer {
         do throws(ClientError) { return try ReplicaServer(of: connection) } catch { throw ServerTaskError(reason: error.reason) }
     }
 }

@@ -348,7 +348,11 @@ struct ServerSession {
     /// them, the replica would look as if an operator had stopped it.
     func receive(from address: HostPort, _ login: NodeLogin?) throws(ServerTaskError) {
         var source = "SOURCE_HOST = \(SQLText.quoted(address.host)), SOURCE_PORT = \(address.port)"
-        if let login, try defaultChannel().user == ClusterSettings.serverUser { source += ", SOURCE_\(login.passwordOption)" }
+        if let login, case let channel = try defaultChannel(), channel.user == ClusterSettings.serverUser {
+            source += ", SOURCE_\(login.passwordOption)"
+            // After a recovery on another host, MySQL would go back to an old node in its list of sources.
+            if !login.nodes.contains(channel.source) { try runTogether(ChannelUpdate(of: try replica(), to: login.wanted).list) }
+        }
         // Somebody may have stopped only the applier, so both threads are started.
         var batch = StatementBatch(["STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO \(source)", "START REPLICA"])
         try run(&batch, failure: "failed to change its replication source to \(address)")

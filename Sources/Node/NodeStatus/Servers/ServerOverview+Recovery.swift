@@ -60,7 +60,9 @@ extension ServerOverview {
     private static let orphanSeconds: UInt64 = 86400
 
     private func mayHave(_ transactions: AbandonedTransactions, _ server: RegisteredServer) -> Bool {
-        settings.isUncompared(server.serverUUID) || !server.unchecked.intersection(transactions.gtids).isEmpty
+        // Each recovery makes all servers uncompared again, but it does not bring back what an earlier one has abandoned.
+        let isUnknown = settings.isUncompared(server.serverUUID) && transactions.generation == settings.generation
+        return isUnknown || !server.unchecked.intersection(transactions.gtids).isEmpty
     }
 
     /// The server for which a request claims the generation.
@@ -81,7 +83,7 @@ extension ServerOverview {
         return server
     }
 
-    /// Refuses a claim with consequences that the operator has not seen. A server may have returned while the question was open, or the
+    /// Refuses a claim with consequences that the operator has not seen. A server may have returned while the prompt was open, or the
     /// request may have been meant for the living cluster.
     package func checkConsent(of request: FailoverRequest, toClaimFor server: RegisteredServer) throws(AdminError) {
         let consequences = decision.consequencesOfClaim(for: server.name)
