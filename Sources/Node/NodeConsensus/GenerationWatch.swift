@@ -24,7 +24,7 @@ package final class GenerationWatch: Sendable {
         }
     }
 
-    /// A sign of life counts for this long. Their sources repeat them every second or two.
+    /// A clause of ``signsOfLife`` counts for this long. Its source repeats it every second or two.
     private static let signLifetime: TimeAmount = .seconds(5)
 
     private struct State {
@@ -58,7 +58,7 @@ package final class GenerationWatch: Sendable {
     /// The highest generation that this node has found anywhere.
     package var highestSeen: Generation { state.withLock { $0.knowledge.highestSeen } }
 
-    /// The generation that has authority, as far as this node knows: the replacing one, or else the last claim of its committed log.
+    /// The generation that is in force, as far as this node knows: the replacing one, or else the last claim of its committed log.
     package var current: Generation { state.withLock { $0.knowledge.replacement?.generation ?? $0.claimed } }
 
     /// Whether this node's log has a recovery whose claim is not known to be committed.

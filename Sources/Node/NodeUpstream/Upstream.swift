@@ -314,7 +314,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         loop.preconditionInEventLoop()
         defer { publishStatus() }
         guard connection == nil, !isConnecting, retry == nil else { return }
-        // A dump would end that of the cluster which has authority, and its start alone confirms commits.
+        // A dump would end that of the active cluster, and its start alone confirms commits.
         guard settings.isStarted, !settings.urls.isEmpty, consensus.hasAuthority, let term else { return }
         switch choice.next(at: .now()) {
         case .connect: confirmAndConnect(term: term)

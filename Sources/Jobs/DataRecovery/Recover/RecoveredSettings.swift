@@ -95,3 +95,17 @@ struct RecoveredSettings: Sendable {
         settings.drill.heldSince = nil
     }
 }
+
+extension Recovery {
+    /// Sets ``formerMembers`` from the recovered log. Only those of the last cluster that had authority count as voters.
+    fileprivate mutating func setFormerMembers(of state: LogState) {
+        let earlier = state.settings.failover.recovery?.formerMembers.members ?? []
+        let (last, older) =
+            state.settings.failover.awaitsClaim ? (earlier, state.membership.members) : (state.membership.members, earlier)
+        formerMembers.members = last
+        for var member in older where !last.contains(where: { $0.peerAddress == member.peerAddress }) {
+            member.role = .learner
+            formerMembers.members.append(member)
+        }
+    }
+}

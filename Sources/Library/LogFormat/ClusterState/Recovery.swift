@@ -75,18 +75,6 @@ package struct Recovery: Hashable, Sendable {
         sources = Set(sources + serverUUIDs).sorted()
         if areRegistered { uncompared = Set(uncompared + serverUUIDs).sorted() }
     }
-
-    /// Sets ``formerMembers`` from the recovered log. Only those of the last cluster that had authority count as voters.
-    package mutating func setFormerMembers(of state: LogState) {
-        let earlier = state.settings.failover.recovery?.formerMembers.members ?? []
-        let (last, older) =
-            state.settings.failover.awaitsClaim ? (earlier, state.membership.members) : (state.membership.members, earlier)
-        formerMembers.members = last
-        for var member in older where !last.contains(where: { $0.peerAddress == member.peerAddress }) {
-            member.role = .learner
-            formerMembers.members.append(member)
-        }
-    }
 }
 
 extension FailoverSettings {

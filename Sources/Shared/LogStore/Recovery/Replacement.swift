@@ -36,19 +36,11 @@ package struct Replacement: Hashable, Sendable {
     }
 }
 
-extension Log {
-    /// Saves a replacement durably. This blocks, and only one thread at a time may call it.
-    package func save(_ replacement: Replacement) throws(LogError) { try replacement.write(in: DataDirectory(path: directory), fileSystem) }
-
-    /// Where the segments are after the node's return to this generation. They keep their names.
-    package func abandonedDirectory(for generation: Generation) -> String { DataDirectory(path: directory).abandoned(for: generation) }
-}
-
 extension DataDirectory {
     var replacement: String { "\(path)/replaced" }
     var abandoned: String { "\(path)/abandoned" }
 
-    fileprivate func abandoned(for generation: Generation) -> String { "\(abandoned)/\(generation)" }
+    func abandoned(for generation: Generation) -> String { "\(abandoned)/\(generation)" }
 
     /// Reads the ``Replacement``, and clears the directory if its node was admitted. After a crash, each step can be repeated.
     func resumeReturn(_ fileSystem: any FileSystem) throws(LogError) -> Replacement? {
@@ -84,7 +76,7 @@ extension Replacement {
     private static let maxFileBytes: Int = 4096
     private static let maxSourceBytes: Int = 1024
 
-    fileprivate func write(in place: DataDirectory, _ fileSystem: any FileSystem) throws(LogError) {
+    func write(in place: DataDirectory, _ fileSystem: any FileSystem) throws(LogError) {
         let (number, index): (UInt8, UInt64) =
             switch stage {
             case .replaced: (0, 0)
