@@ -462,6 +462,10 @@ struct Inspection: ~Copyable {
             if options.print.format == .summary, header.type == .query, walk.isWanted {
                 noteUncounted(try QueryEvent(decoding: walk.reader.head, checksum: walk.reader.checksum))
             }
+            if options.needsCompleteInputs, header.type == .query {
+                let query = try QueryEvent(decoding: walk.reader.head, checksum: walk.reader.checksum)
+                options.print.rows.takeNames(definedBy: query, options.print.rewrite)
+            }
             let transaction = walk.transaction
             for line in try definitions?.take(header, &walk, gtid: transaction?.name) ?? [] { noteMisread(line) }
         default: break

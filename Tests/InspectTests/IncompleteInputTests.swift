@@ -78,6 +78,16 @@ import Testing
         #expect(try inspect(format, since, [file(1), file(2)]).0.error == nil)
     }
 
+    @Test(arguments: ["CREATE TABLE d.u (a INT)", "RENAME TABLE d.t TO d.u", "TRUNCATE d.u", "DROP TABLE d.u"])
+    func `a name in a statement is right without row changes`(statement: String) throws {
+        var later = ScriptedFile(begun: 1200)
+        later.query(statement)
+        let inputs = [try file(1), try folder.write(later.bytes, "binlog.000002")]
+        let (result, messages) = try inspect(.sql, ["--table", "d.t,d.u", "--type", "insert"], inputs)
+        #expect(result.error == nil, "\(messages)")
+        try expectRefusal(.sql, ["--table", "d.t,d.v", "--type", "insert"], inputs, "'d.v' matches no table")
+    }
+
     @Test(arguments: formats)
     func `absent GTIDs and misspelt names fail all but a listing`(format: PrintOptions.Format) throws {
         for numbers in ["1-2", "2-3"] {

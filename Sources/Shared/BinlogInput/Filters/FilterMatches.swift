@@ -34,6 +34,9 @@ package final class FilterMatches: Sendable {
         /// The excluding patterns that match tables with row changes, and those that match names in statements.
         var excludingRows = Exclusions()
         var excludingStatements = Exclusions()
+        /// The selecting and the excluding patterns that match a table of a statement that defines tables.
+        var definedTables: Set<TablePattern> = []
+        var definedDatabases: Set<Glob> = []
         var limits: [Limit: String] = [:]
         /// The selected tables that have had the columns of the conditions, and the columns of those that have not.
         var comparable: Set<TableName> = []
@@ -81,6 +84,19 @@ package final class FilterMatches: Sendable {
             for (database, table) in names {
                 seen.fittingDatabases.formUnion(filter.databases.filter { $0.matches(database.utf8) })
                 if !table.isEmpty { seen.fittingTables.formUnion(filter.tables.filter { $0.matches(database: database, table: table) }) }
+            }
+        }
+    }
+
+    /// Notes tables that statements of the log create, alter, rename, truncate or drop, whether or not these statements are selected.
+    package func take(existing names: some Sequence<TableName>, of filter: RowFilter) {
+        let (databases, tables) = (filter.databases + filter.excludedDatabases, filter.tables + filter.excludedTables)
+        guard !databases.isEmpty || !tables.isEmpty else { return }
+        seen.withLock { seen in
+            for name in names {
+                seen.definedDatabases.formUnion(databases.filter { $0.matches(name.database.utf8) })
+                guard filter.databases.isEmpty || filter.databases.contains(where: { $0.matches(name.database.utf8) }) else { continue }
+                seen.definedTables.formUnion(tables.filter { $0.matches(database: name.database, table: name.table) })
             }
         }
     }
@@ -175,14 +191,21 @@ package final class FilterMatches: Sendable {
     /// - Parameters:
     ///   - tableOption: the option with the names of tables.
     ///   - schema: shows that a name is right although its table has no changes; nil if there is none.
-    /// - Throws: `usage` if a selecting name matches nothing, or if an excluding one only resembles a selected table.
+    /// - Throws: `usage` if a selecting name matches nothing, or if an excluding one looks like a misspelling of a selected table.
     package func checkNames(
         in filter: RowFilter, tableOption: String = "--table",
         schema: (source: String, hasTable: ((_ database: String, _ table: String) -> Bool) -> Bool)?
     ) throws(ToolError) {
         let seen = seen.withLock { $0 }
-        func exists(_ pattern: Glob) -> Bool { schema?.hasTable { database, _ in pattern.matches(database.utf8) } == true }
-        func exists(_ pattern: TablePattern) -> Bool { schema?.hasTable(pattern.matches(database:table:)) == true }
+        // A server that ignores letter case logs a statement as it was typed, and the rows under the name in lower case.
+        func exists(_ pattern: Glob) -> Bool {
+            seen.definedDatabases.contains(pattern) && !seen.databases.contains(where: pattern.nearlyMatches)
+                || schema?.hasTable { database, _ in pattern.matches(database.utf8) } == true
+        }
+        func exists(_ pattern: TablePattern) -> Bool {
+            seen.definedTables.contains(pattern) && !seen.tables.contains { pattern.nearlyMatches(database: $0.database, table: $0.table) }
+                || schema?.hasTable(pattern.matches(database:table:)) == true
+        }
         func check(_ patterns: [(text: String, matches: Bool)], of option: String, _ noun: String, _ names: Set<String>) throws(ToolError) {
             // A pattern with a wildcard may be meant to match nothing at times, if another one selects something.
             let selectsSome = patterns.contains(where: \.matches)
@@ -203,13 +226,7 @@ package final class FilterMatches: Sendable {
         selected.tables = seen.tables.filter { filter.wants(database: $0.database, table: $0.table) }
         func check(excluding patterns: [String], of option: String, _ names: Set<String>) throws(ToolError) {
             for text in patterns.prefix(Self.maxListed) {
-                // Tables such as log_1 and log_2, or short names in one database, resemble each other without a mistake.
-                let (letters, last) = (text.filter { !$0.isNumber }, Self.lastName(text))
-                let similar = Self.names(like: text, in: names).filter { name in
-                    !Self.names(like: last, in: [Self.lastName(name)]).isEmpty
-                        && Self.lastName(name).filter { !$0.isNumber } != Self.lastName(letters) || Self.lastName(name) == last
-                }
-                guard let similar = similar.min() else { continue }
+                guard let similar = names.filter(Misspelling(text).mayMean).min() else { continue }
                 throw ToolError(
                     .usage, file: option, "'\(text)' excludes nothing, but resembles \(similar), which has selected changes",
                     hint: "correct the name; if it is right, confirm it with --schema")

@@ -87,6 +87,15 @@ extension RowFilter {
         return true
     }
 
+    /// Notes the tables that a statement defines. Their names are right, even if they have no row changes.
+    ///
+    /// - Parameter query: has the old names of databases.
+    package func takeNames(definedBy query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) {
+        guard !isEmpty, let tables = TableStatement(query, isMariaDB: true)?.tables else { return }
+        let names = tables.map { TableName(database: rewrite.newName(of: $0.database) ?? $0.database, table: $0.table) }
+        sightings.take(existing: names, of: self)
+    }
+
     /// Notes DDL that is not printed, if it drops or empties a selected table. The rows that are printed would otherwise seem to exist.
     package func takeHidden(definition query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) {
         if changes.contains(.ddl), ["GRANT", "REVOKE"].contains(StatementWords(query.query).first), query.namedObjects.isEmpty {
