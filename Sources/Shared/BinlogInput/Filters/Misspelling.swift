@@ -1,3 +1,5 @@
+import Common
+
 /// A name that matches nothing, and may be a typing mistake.
 ///
 ///     Misspelling("shop.oders").mayMean("shop.orders")   // true
