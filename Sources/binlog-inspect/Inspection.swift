@@ -174,15 +174,18 @@ struct Inspection: ~Copyable {
         if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: rows.conditionOptions, reason) }
         for note in rows.sightings.notes(on: rows, tableOption: tableOption) { options.logLine(note) }
         if rows.sightings.hasIncompleteRows {
-            let reason =
+            throw ToolError(
+                .failure,
                 "--where could not be evaluated for some rows: their row images are missing a column of the condition (binlog_row_image "
-                + "was not FULL), or the binlog does not record whether a number is unsigned"
-            if options.needsCompleteInputs {
-                throw ToolError(.failure, reason, hint: "select the rows by their primary key, or add --schema")
-            }
-            options.logLine(reason)
+                    + "was not FULL), or the binlog does not record whether a number is unsigned",
+                hint: "select the rows by their primary key, or add --schema")
         }
-        if rows.sightings.has(.nameless) {
+        if rows.sightings.has(.unfollowedName) {
+            throw ToolError(
+                .failure, file: "--history", "the history lacks the changes that the table had under another name",
+                hint: "read files or a server, without a pipe and without --follow")
+        }
+        if rows.sightings.has(.unsearched) {
             throw ToolError(.failure, file: "--where", "the condition cannot be evaluated for some changes to a selected table")
         }
     }

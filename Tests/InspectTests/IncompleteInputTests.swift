@@ -88,6 +88,17 @@ import Testing
         try expectRefusal(.sql, ["--table", "d.t,d.v", "--type", "insert"], inputs, "'d.v' matches no table")
     }
 
+    @Test(arguments: [PrintOptions.Format.text, .json, .summary, .csv])
+    func `a condition on a column that a row image lacks fails in each format`(format: PrintOptions.Format) throws {
+        var file = ScriptedFile()
+        file.query("BEGIN")
+        file.table(columns: ["a", "b"])
+        file.insert([[1]], columnCount: 2)
+        file.commit()
+        let (result, messages) = try inspect(format, ["--where", "b=1"], [try folder.write(file.bytes)])
+        #expect(result.error?.code == .failure && messages.contains("could not be evaluated"), "\(messages)")
+    }
+
     @Test(arguments: formats)
     func `absent GTIDs and misspelt names fail all but a listing`(format: PrintOptions.Format) throws {
         for numbers in ["1-2", "2-3"] {

@@ -1,3 +1,4 @@
+import BinlogInput
 import Common
 
 /// Masks the passwords of database accounts, and their hashes, in a statement.
@@ -38,12 +39,6 @@ struct PasswordMask {
 
     private init(statement: [UInt8], isInAccountDatabase: Bool) {
         (self.statement, self.isInAccountDatabase) = (statement, isInAccountDatabase)
-    }
-
-    /// Whether a value has the form of a hash of `caching_sha2_password` or `mysql_native_password`.
-    static func isHash(_ value: some Collection<UInt8>) -> Bool {
-        value.starts(with: "$A$".utf8)
-            || value.count == 41 && value.first == UInt8(ascii: "*") && value.dropFirst().allSatisfy { Character(.init($0)).isHexDigit }
     }
 
     private mutating func read() {
@@ -108,7 +103,7 @@ struct PasswordMask {
     private func isSecret(_ token: SQLToken) -> Bool {
         let text = statement[token.start..<token.end]
         switch token.kind {
-        case .string(let value): if Self.isHash(value.utf8) || !changesRows && Self.containsSecret(value.utf8) { return true }
+        case .string(let value): if AccountTables.isHash(value.utf8) || !changesRows && Self.containsSecret(value.utf8) { return true }
         // `0x…` and `x'…'`
         case .integer, .unknown: guard text.count > 2, !text.allSatisfy(\.isASCIIDigit) else { return false }
         default: return false

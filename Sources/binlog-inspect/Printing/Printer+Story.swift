@@ -93,10 +93,11 @@ extension Printer {
         guard !query.query.spells("BEGIN") else { return }
         let words = StatementWords(query.query)
         guard let kind = ChangeKind(words) else { return takeEnd(query, words, header, place) }
-        guard followsRows ? isInHistory(query, kind, words, place) : isWanted(query, kind) else { return }
+        guard followsRows ? isInHistory(query, kind, words, place) : isInAudit(query, kind) else { return }
         transaction.counts.isIntroduced = true
         guard options.format != .json else { return printJSON(query, kind, header, place) }
-        let meaning = followsRows && kind == .statement ? "may have changed the rows; the binlog has no row images for it" : nil
+        let isOfRows = followsRows || !options.rows.tables.isEmpty || options.rows.selectsRows
+        let meaning = isOfRows && kind == .statement ? "may have changed the rows; the binlog has no row images for it" : nil
         print(remark(kind.rawValue, query, meaning), header, place)
     }
 
@@ -111,7 +112,15 @@ extension Printer {
         if options.format == .csv { printCSV(remark, header, place) } else { printHistory(remark, header, place) }
     }
 
-    /// Whether a statement may have changed the rows of the history's table. What the filters then leave out is noted.
+    /// Whether CSV has a statement. It has all that may have changed or removed the selected rows, because it would otherwise look complete
+    /// without these changes.
+    private func isInAudit(_ query: borrowing QueryEvent, _ kind: ChangeKind) -> Bool {
+        let rows = options.rows
+        let concernsRows = kind == .ddl ? rows.mayRemoveRows(by: query, options.rewrite) : rows.mayChangeRows(by: query, options.rewrite)
+        return isWanted(query, kind, isShownAnyway: concernsRows)
+    }
+
+    /// Whether a statement may have changed the rows of the history's table.
     private func isInHistory(_ query: borrowing QueryEvent, _ kind: ChangeKind, _ words: StatementWords, _ place: Place) -> Bool {
         let filter = options.rows
         func isSelected(_ database: String, _ table: String) -> Bool {
@@ -145,19 +154,28 @@ extension Printer {
             return false
         }
         if isAlteration { noteDroppedKey(query) }
-        for case .renames in effects where file.survey == nil {
-            filter.sightings.take(
-                .otherName, "table renames cannot be followed in a stream; search for each table name separately (\(query.excerpt))")
-        }
+        if file.survey == nil { noteRenames(effects, by: query, isSelected) }
         guard !filter.wants(kind) else { return true }
-        if kind == .statement { filter.noteStatement(query) }
-        for effect in effects {
-            switch effect {
-            case .drops, .empties: filter.noteRemoval(by: query)
-            case .creates, .renames, .alters: break
+        guard kind == .ddl else { return filter.changes != [.ddl] }
+        return filter.wantsRemovals
+            && effects.contains { effect in
+                switch effect {
+                case .drops, .empties: true
+                case .creates, .renames, .alters: false
+                }
             }
+    }
+
+    /// A stream is read only once, so the history has only the changes under the selected names. An online schema change does no harm,
+    /// because it gives the name to its copy in the same statement.
+    private func noteRenames(_ effects: [TableStatement.Effect], by query: borrowing QueryEvent, _ isSelected: (String, String) -> Bool) {
+        var (isLeft, isTaken) = (false, false)
+        for case .renames(let name, let newName) in effects {
+            isLeft = isLeft || isSelected(options.rewrite.newName(of: name.database) ?? name.database, name.table)
+            isTaken = isTaken || isSelected(options.rewrite.newName(of: newName.database) ?? newName.database, newName.table)
         }
-        return false
+        guard isLeft != isTaken else { return }
+        options.rows.sightings.take(.unfollowedName, "table renames cannot be followed in a stream (\(query.excerpt))")
     }
 
     /// The schema of today does not show what such a key has done.

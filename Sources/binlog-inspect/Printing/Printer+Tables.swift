@@ -29,6 +29,7 @@ extension Printer {
         let printing = TablePrinting(options.format == .sql ? table : map, rows, counts: counts, isForSQL: options.format == .sql)
         printing.lastName = Self.names(of: printing.name, at: offset, in: file).last ?? printing.name
         if name != nil, options.format != .sql { mask(printing, map, at: offset) }
+        if options.format == .sql { printing.misspeltRule = options.rewrite.misspeltRule(for: table.database) }
         if !selectsAll || tellsStory { printing.cascades = cascades(from: table, at: offset) }
         if !selectsAll, options.format == .sql, options.schema == nil { printing.cascades = possibleCascades(from: table, printing) }
         return printing
@@ -51,7 +52,9 @@ extension Printer {
         if map.database == options.accountDatabase, AccountTables.names.contains(map.table) {
             masked = AccountTables.secretColumns(of: map).enumerated().map { $1 || !masked.isEmpty && masked[$0] }
         }
-        if masked.contains(true) { printing.hidden = masked }
+        guard masked.contains(true) else { return }
+        printing.hidden = masked
+        if options.redaction != nil, masked.contains(false) { printing.redacted = masked }
     }
 
     /// A table with its generated columns marked, as far as the schema or the statements in the log show them.
@@ -98,7 +101,7 @@ extension Printer {
             "--where matches nothing in \(name): the binlog has no column names (binlog_row_metadata was not FULL); \(remedy), such as @1"
         // With --follow, the sightings may never be reported.
         options.notices.logLine(about: "the names of \(name)", line)
-        options.rows.sightings.take(.nameless, "\(name) was not searched; if it is not meant, omit it with --table or --exclude-table")
+        options.rows.sightings.takeUnsearched(name)
     }
 
     // MARK: - Foreign keys

@@ -37,6 +37,7 @@ struct Printer: ~Copyable {
     var details = ByteSink(capacity: 1 << 10)
     private var lastBegin = PrintedBegin()
     var matcher = RowMatcher()
+    private var derivedValues: DerivedValues = DerivedValues()
     let followsRows: Bool
     let tellsStory: Bool
     var trail = RowTrail()
@@ -264,6 +265,7 @@ struct Printer: ~Copyable {
             let load = try ExecuteLoadQueryEvent(decoding: event, checksum: checksum)
             transaction.charset = load.statement.clientCharset
             if let place { printStatement(load.statement, header, place) }
+        case _ where tellsStory && header.mayHideChanges: if let place { options.loss.record(header.type, in: path, at: place.offset) }
         default: if options.format == .sql { try takeForSQL(header, event, place, checksum) }
         }
         if transaction.offset == nil { transaction.offset = place?.offset }
@@ -398,6 +400,11 @@ struct Printer: ~Copyable {
             throw CodecError(
                 .unsupported, at: 0,
                 "a fragmented row event cannot be written as SQL; exclude its transaction, or apply it with mysqlbinlog")
+        case _ where header.mayHideChanges:
+            throw CodecError(
+                .unsupported, at: 0,
+                "an event of unknown type (\(header.type.rawValue)) cannot be written as SQL; exclude its transaction, or apply it with mysqlbinlog"
+            )
         default: break
         }
     }
@@ -497,6 +504,7 @@ struct Printer: ~Copyable {
             switch options.format {
             case .text: if isWanted { try printText(&rows, table) }
             case .json: try printJSON(&rows, table, header, place, isWanted: isWanted)
+            case .sql where isWanted && table.misspeltRule != nil: throw Self.stop(atRule: table.misspeltRule ?? "", table.name.database)
             case .sql: if isWanted { try printSQL(&rows, table, cascades: cascade != nil) }
             case .summary: if isWanted { count(try matchCount(&rows, table), action, table, byteCount: event.byteCount) }
             case .transactions: if isWanted { try add(&rows, table) }
@@ -516,11 +524,13 @@ struct Printer: ~Copyable {
     }
 
     /// Whether a statement that is logged as text is selected.
-    func isWanted(_ query: borrowing QueryEvent, _ kind: ChangeKind) -> Bool {
+    ///
+    /// - Parameter isShownAnyway: whether only `--thread` and the excluding filters can leave it out.
+    func isWanted(_ query: borrowing QueryEvent, _ kind: ChangeKind, isShownAnyway: Bool = false) -> Bool {
         if selectsThreads, !options.rows.wants(thread: UInt64(query.threadID)) { return false }
         // A script for the rows of a table must not drop or alter tables.
         let isShown = kind == .ddl && options.format != .sql && options.rows.shows(definition: query, options.rewrite)
-        guard options.rows.wants(statement: kind, database: query.database) || isShown else {
+        guard options.rows.wants(statement: kind, database: query.database) || isShown || isShownAnyway else {
             if kind == .ddl {
                 options.rows.takeHidden(definition: query, options.rewrite)
             } else {
@@ -531,8 +541,9 @@ struct Printer: ~Copyable {
         return options.rows.exclusion(of: query, options.rewrite) != .everything
     }
 
-    /// Whether `--where` selects the row.
+    /// Whether `--where` selects the row. Each format asks this before it prints a row, so the row's masks are set here.
     mutating func isMatch(_ rows: borrowing RowReader, _ table: TablePrinting) -> Bool {
+        if !table.redacted.isEmpty { table.hidden = derivedValues.hiddenColumns(in: rows, masked: table.redacted, key: table.key) }
         guard hasConditions else { return table.isWanted }
         guard let condition = table.condition else { return false }
         return followsRows && !condition.comparedColumns.isEmpty ? follows(rows, table, condition) : matcher.matches(rows, condition)
@@ -565,4 +576,9 @@ extension RowsEvent.Action {
         case .delete: .delete
         }
     }
+}
+
+extension EventHeader {
+    /// Whether no known release writes its type, and the server has not marked it as one that a replica may ignore.
+    fileprivate var mayHideChanges: Bool { !type.isKnown && !flags.contains(.ignorable) }
 }

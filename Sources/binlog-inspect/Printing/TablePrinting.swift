@@ -27,8 +27,12 @@ final class TablePrinting {
     let name: TableName
     /// The columns of the primary key; empty if it has none, or if that is not known.
     let key: [Int]
-    /// For each column, whether it is masked; empty if none is.
+    /// For each column, whether it is masked in the current row; empty if none is.
     var hidden: [Bool] = []
+    /// The columns that are masked in all rows, if ``DerivedValues`` may add others; else empty.
+    var redacted: [Bool] = []
+    /// A name of `--rewrite-db` that may be a misspelling of its database. Only for SQL output.
+    var misspeltRule: String?
     /// Whether ``Redaction/recordRows()`` must be called before its rows are printed.
     var awaitsRedaction: Bool = false
     /// Its last name in the log, under which the keys of its rows are remembered.

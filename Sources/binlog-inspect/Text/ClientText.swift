@@ -1,3 +1,4 @@
+import BinlogInput
 import Common
 
 /// Converts text that clients sent to UTF-8, and masks the secrets in it.

@@ -1,3 +1,4 @@
+import BinlogInput
 import Common
 
 /// What a statement depends on, the files that it loads, and messages between servers.
@@ -62,7 +63,7 @@ extension EventText {
             try number.appendText(to: &text)
             bytes.append(contentsOf: text)
         case .string(let text, let collation):
-            guard !text.withUnsafeBytes({ PasswordMask.isHash($0) }) else { return bytes.append(utf8: Redaction.mark) }
+            guard !text.withUnsafeBytes({ AccountTables.isHash($0) }) else { return bytes.append(utf8: Redaction.mark) }
             bytes.append("'")
             texts.append(statement: text, in: Charset(collation: UInt64(collation)), to: &bytes)
             bytes.append("' collation=")

@@ -113,4 +113,42 @@ import Testing
             #expect(result.status == .code(code) && result.text.contains("later"), "\(options): \(result.errors)")
         }
     }
+
+    @Test("a history from a pipe fails if the table had another name, but not after an online schema change")
+    func renamedInPipe() async throws {
+        for (statement, code) in [("RENAME TABLE t TO u", Int32(1)), ("RENAME TABLE t TO _t_old, _t_new TO t", 0)] {
+            var log = ScriptedLog()
+            log.insert(["a": "first"])
+            log.query(statement)
+            let piped = try await log.inspect(["--history", "d.t"], isPiped: true)
+            #expect(piped.status == .code(code) && piped.text.contains("first"), "\(piped.errors)")
+            #expect(try await log.inspect(["--history", "d.t"]).status == .code(0))
+        }
+    }
+
+    @Test("SQL ends before a database that a misspelt --rewrite-db leaves as it is", arguments: [false, true])
+    func misspeltRewrite(isStatement: Bool) async throws {
+        var log = ScriptedLog()
+        if isStatement { log.query("DELETE FROM items", in: "shop") } else { log.insert(["a": "first"], into: "items", of: "shop") }
+        for rule in ["Shop->copy", "shpo->copy"] {
+            let stopped = try await log.inspect(["--format", "sql", "--rewrite-db", rule])
+            #expect(stopped.status == .code(1) && !stopped.text.contains("items"), "\(stopped.text)")
+        }
+        for rules in [["shop->copy"], ["crm->copy"], ["shops->copy", "shop->shop"]] {
+            let result = try await log.inspect(["--format", "sql"] + rules.flatMap { ["--rewrite-db", $0] })
+            #expect(result.status == .code(0) && result.text.contains("items"), "\(result.errors)")
+        }
+    }
+
+    @Test("an event of an unknown type fails SQL, CSV and a history, but not a listing")
+    func unknownEvent() async throws {
+        var log = ScriptedLog()
+        log.insert(["a": "first"], commits: false)
+        log.add(EventType(rawValue: 99), [1, 2, 3])
+        log.commit()
+        for (options, code) in [(["--format", "sql"], Int32(1)), (["--format", "csv"], 1), (["--history", "d.t"], 1), ([], 0)] {
+            let result = try await log.inspect(options)
+            #expect(result.status == .code(code), "\(options): \(result.errors)")
+        }
+    }
 }

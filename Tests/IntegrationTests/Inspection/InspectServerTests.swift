@@ -13,6 +13,22 @@ struct InspectServerTests {
         try await Command.run(try Repository.program("binlog-inspect"), arguments, environment: environment)
     }
 
+    @Test("with -c, --password-file comes before the cluster's password file, and that before the environment")
+    func clusterPassword() async throws {
+        let site = try await Site([("primary", [])], nodes: 1).start(after: "CREATE DATABASE shop")
+        try await site.store()
+        try FileManager.default.createDirectory(atPath: site.folder.path("kingbus/clusters"), withIntermediateDirectories: true)
+        let right = try site.folder.writePrivate(MySQLServer.Account().password, to: "right")
+        let wrong = try site.folder.writePrivate("wrong", to: "wrong")
+        for (known, given, code) in [(right, nil, 0), (wrong, right, 0), (right, wrong, 77)] as [(String, String?, Int32)] {
+            _ = try site.folder.write("admin: \(site.node.adminURL)\nreplica-password-file: \(known)\n", to: "kingbus/clusters/shop.yaml")
+            let result = try await Self.inspect(
+                ["-c", "shop"] + (given.map { ["--password-file", $0] } ?? []),
+                environment: ["XDG_CONFIG_HOME": site.folder.path, "MYSQL_PWD": "wrong"])
+            #expect(result.status == .code(code), "\(known), \(given ?? ""): \(result.errors)")
+        }
+    }
+
     /// A run of `binlog-inspect --follow`, which continues until a signal ends it.
     private struct Follower {
         let folder: TemporaryFolder

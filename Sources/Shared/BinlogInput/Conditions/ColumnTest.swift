@@ -6,13 +6,15 @@ struct ColumnTest: Sendable {
     let column: Int
     /// The column and its table, for messages.
     let name: String
+    /// Whether messages must not show its values.
+    let isSecret: Bool
     let test: ValueTest
 
     /// - Parameter scratch: memory for the value's text, if it is needed. It also takes a near match.
     func truth(of value: borrowing RowValue, _ scratch: inout ComparisonScratch) -> Truth {
         if let truth = test.truth(of: value, &scratch) { return truth }
         let isOrder = if case .comparison(let comparison, _) = test { comparison.isOrder } else { false }
-        scratch.nearMatch = NearMatch(scratch.text(of: value), in: name, isOrder: isOrder)
+        scratch.nearMatch = NearMatch(scratch.text(of: value), in: name, isSecret: isSecret, isOrder: isOrder)
         return .missing
     }
 }

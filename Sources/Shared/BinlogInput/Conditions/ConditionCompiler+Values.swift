@@ -164,16 +164,22 @@ extension ConditionCompiler {
     private static var maxLabels: Int { 20 }
 
     func unknownLabels(_ value: ConditionValue, _ column: Column) -> RowCondition.ParseError {
-        error(
+        labelError(
             at: value.place,
             "the binlog has no ENUM or SET labels for `\(column.name)` of \(tableName) (binlog_row_metadata was not FULL); add a "
                 + "--schema that has them, or compare with the numeric value")
     }
 
     func maskedLabels(_ value: ConditionValue, _ column: Column) -> RowCondition.ParseError {
-        error(
+        labelError(
             at: value.place,
             "the schema shows ? for characters such as emojis in the values of `\(column.name)` of \(tableName); write ? in their place")
+    }
+
+    private func labelError(at place: Int, _ reason: String) -> RowCondition.ParseError {
+        var error = error(at: place, reason)
+        error.lacksLabels = true
+        return error
     }
 
     // MARK: - Refusals

@@ -40,9 +40,12 @@ struct ConditionCompiler {
 
     mutating func compile() throws(RowCondition.ParseError) -> LogicalExpression<ColumnTest> {
         let expression = condition.expression
+        // The database is not compared, because --rewrite-db may have renamed it.
+        let secrets = AccountTables.names.contains(map.table) ? AccountTables.secretColumns(of: map) : nil
         return try expression.map { (test) throws(RowCondition.ParseError) in
             ColumnTest(
-                column: indices[test.column], name: "`\(condition.columns[test.column].name)` of \(tableName)", test: try self.test(test))
+                column: indices[test.column], name: "`\(condition.columns[test.column].name)` of \(tableName)",
+                isSecret: secrets?[indices[test.column]] == true, test: try self.test(test))
         }
     }
 

@@ -50,6 +50,8 @@ package struct RowCondition: Sendable {
 
         /// The reason with the place in the condition, counted in characters from 1.
         package let description: String
+        /// Whether rows may match all the same, because only the labels of an ENUM or SET are not known.
+        var lacksLabels: Bool = false
 
         /// - Parameter offset: the place in bytes.
         init(_ text: String, at offset: Int, _ reason: String) {

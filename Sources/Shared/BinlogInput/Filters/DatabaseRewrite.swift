@@ -110,6 +110,14 @@ package final class DatabaseRewrite: Sendable {
         }
     }
 
+    /// An old name that may be a misspelling of a database which no rule has renamed; nil if there is none.
+    ///
+    /// - Parameter database: its name after the rules were applied.
+    package func misspeltRule(for database: String) -> String? {
+        guard !isEmpty, !newNames.values.contains(database) else { return nil }
+        return newNames.keys.filter { Misspelling($0).mayMean(database) }.min()
+    }
+
     /// Notes for the user after everything was read, one line each.
     package var notes: [String] {
         unmet.map { name, similar in

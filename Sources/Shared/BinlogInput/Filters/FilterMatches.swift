@@ -13,7 +13,7 @@ package final class FilterMatches: Sendable {
 
     /// The kinds of changes that a filter cannot judge. The first one of each is reported.
     package enum Limit: Int, Sendable {
-        case statement, removal, roles, cascade, xa, otherName, otherKey, nameless
+        case statement, removal, roles, cascade, xa, otherName, unfollowedName, otherKey, unsearched
     }
 
     private struct Exclusions {
@@ -77,6 +77,11 @@ package final class FilterMatches: Sendable {
 
     /// Notes what the answer may lack.
     package func take(_ limit: Limit, _ text: String) { seen.withLock { $0.limits[limit] = $0.limits[limit] ?? text } }
+
+    /// Notes a selected table that may have matching rows, but for which the conditions cannot be evaluated.
+    package func takeUnsearched(_ table: String) {
+        take(.unsearched, "\(table) was not searched; if it is not meant, omit it with --table or --exclude-table")
+    }
 
     /// Notes the tables of a statement that is shown. A pattern that matches one of them is not misspelt.
     package func take(defined names: [(database: String, table: String)], of filter: RowFilter) {

@@ -105,7 +105,19 @@ extension RowFilter {
                     + "to see them, use --type ddl without other filters"
             )
         }
-        guard changes.isEmpty || !changes.isDisjoint(with: [.ddl, .delete, .statement]) else { return }
+        guard mayRemoveRows(by: query, rewrite) else { return }
+        sightings.take(
+            .removal,
+            "DDL that drops or empties a selected table is skipped (such as: \(query.excerpt)); to see it, use --type ddl without "
+                + "--where, --changed and --format sql")
+    }
+
+    /// Whether the selected kinds of changes include those that remove rows.
+    package var wantsRemovals: Bool { changes.isEmpty || !changes.isDisjoint(with: [.ddl, .delete, .statement]) }
+
+    /// Whether DDL drops or empties a selected table, and ``wantsRemovals``.
+    package func mayRemoveRows(by query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) -> Bool {
+        guard wantsRemovals else { return false }
         let removes = TableStatement(query, isMariaDB: true)?.effects.contains { effect in
             switch effect {
             case .drops(let name), .empties(let name):
@@ -113,25 +125,19 @@ extension RowFilter {
             case .creates, .renames, .alters: false
             }
         }
-        if removes == true, exclusion(of: query, rewrite) != .everything { noteRemoval(by: query) }
+        guard removes == true else { return false }
+        return exclusion(of: query, rewrite) != .everything
     }
 
-    package func noteRemoval(by query: borrowing QueryEvent) {
-        sightings.take(
-            .removal,
-            "DDL that drops or empties a selected table is skipped (such as: \(query.excerpt)); to see it, use --type ddl without "
-                + "--where, --changed and --format sql")
+    /// Whether a statement without row images may have made a selected change.
+    package func mayChangeRows(by query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) -> Bool {
+        guard changes != [.ddl], tables.isEmpty && databases.isEmpty || mayBeChanged(by: query, rewrite) else { return false }
+        return exclusion(of: query, rewrite) != .everything
     }
 
     /// Notes a statement without row images that is not printed or counted, if it may have made a selected change.
     package func takeHidden(_ query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) {
-        guard changes != [.ddl], !sightings.has(.statement), tables.isEmpty && databases.isEmpty || mayBeChanged(by: query, rewrite),
-            exclusion(of: query, rewrite) != .everything
-        else { return }
-        noteStatement(query)
-    }
-
-    package func noteStatement(_ query: borrowing QueryEvent) {
+        guard !sightings.has(.statement), mayChangeRows(by: query, rewrite) else { return }
         sightings.take(
             .statement,
             "only row changes are shown, but statements without row images may also have changed these tables (such as: \(shown(query))); "

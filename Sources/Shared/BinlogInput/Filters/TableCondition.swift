@@ -90,7 +90,10 @@ extension RowFilter {
     /// If this is true for all tables, it is an error; otherwise it is reported as a note.
     package func take(_ map: TableMapEvent) -> WantedRows {
         var rows = WantedRows.nothing
-        do { rows = try self.rows(of: map) } catch { sightings.take(refusal: "\(error)") }
+        do { rows = try self.rows(of: map) } catch {
+            sightings.take(refusal: "\(error)")
+            if error.lacksLabels { sightings.takeUnsearched("\(map.database).\(map.table)".onOneLine) }
+        }
         sightings.take(map, rows, of: self)
         return rows
     }

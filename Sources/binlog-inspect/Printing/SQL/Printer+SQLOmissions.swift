@@ -44,6 +44,14 @@ extension Printer {
         throw stop(before: "a statement that also changes a database which --database omits (\(query.excerpt))")
     }
 
+    /// The error before a change in a database that `--rewrite-db` was probably meant to rename. The script would change the original.
+    static func stop(atRule name: String, _ database: String) -> CodecError {
+        CodecError(
+            .unsupported, at: 0,
+            "the SQL ends before a change in the database `\(database)`, which --rewrite-db does not rename, although it has a rule for "
+                + "`\(name)`; correct that name, or add --rewrite-db '\(database)->\(database)' to keep the database")
+    }
+
     /// Whether DDL changes the rows, the columns or the name of an existing table. Indexes, options and maintenance do not.
     private func isChangeOfTable(_ query: borrowing QueryEvent) -> Bool {
         let words = StatementWords(query.query)

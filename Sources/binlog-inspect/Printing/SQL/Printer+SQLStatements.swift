@@ -11,6 +11,7 @@ extension Printer {
         guard isWanted(query, kind) else { return try checkOmitted(query, kind) }
         guard !isEnough, try changesSelectedDatabases(query) else { return }
         let state = try QueryStatusVariables(decoding: query.statusVariables)
+        if let name = options.rewrite.misspeltRule(for: query.database.string) { throw Self.stop(atRule: name, query.database.string) }
         beginSQL()
         if let name = options.rewrite.oldName(in: query) {
             throw CodecError(

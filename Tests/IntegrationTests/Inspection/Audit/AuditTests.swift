@@ -72,11 +72,16 @@ private struct Audit: Sendable {
         expect(
             try await inspect(["--history", "fb.t", "--where", "id=1"] + files).text,
             has: ["SET price=77", "may have changed", "TRUNCATE t"])
-        for filter in [["--changed", "price"], ["--format", "summary"], ["--history", "fb.t", "--type", "update"]] {
+        for filter in [["--changed", "price"], ["--format", "summary"]] {
             expect(try await inspect(filter + files).errors, has: ["statements without row images", "SET price=77"])
         }
         expect(try await inspect(["--type", "delete"] + files).errors, has: ["statements without row images", "TRUNCATE t"])
-        expect(try await inspect(["--history", "fb.t", "--changed", "price"] + files).errors, has: ["TRUNCATE t"])
+        expect(try await inspect(["--history", "fb.t", "--type", "update"] + files).text, has: ["SET price=77"], not: ["TRUNCATE t"])
+        for story in [["--history", "fb.t"], ["--format", "csv", "--table", "fb.t"]] {
+            let result = try await inspect(story + ["--changed", "price"] + files)
+            expect(result.text, has: ["SET price=77", "may have changed", "TRUNCATE t"])
+            expect(result.errors, has: [], not: ["without row images", "TRUNCATE t"])
+        }
         expect(try await inspect(["--type", "ddl", "--format", "summary"] + files).errors, has: [], not: ["selects nothing"])
     }
 
@@ -133,6 +138,9 @@ private struct Audit: Sendable {
         let gtid = try await server.commit("UPDATE t SET state='paid'")
         try await server.run("FLUSH BINARY LOGS; ALTER TABLE t MODIFY state ENUM('draft', 'open', 'paid')")
         expect(try await inspect(["--gtid", gtid, server.url]).text, has: ["+ id=1, state=2"], not: ["'draft'"])
+        let paid = try await server.commit("UPDATE t SET state='open'")
+        let search = try await inspect(["--gtid", "\(gtid),\(paid)", "--where", "state=paid", server.url], expecting: 1)
+        expect(search.errors, has: ["fb.t was not searched"])
         let files = try await write("UPDATE t SET price=0")
         let nameless = try await Command.run(Repository.program("binlog-inspect"), ["--table", "fb.t", "--where", "id=1"] + files)
         #expect(nameless.status == .code(1), "\(nameless.errors)")

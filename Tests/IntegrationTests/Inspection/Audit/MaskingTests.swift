@@ -106,11 +106,21 @@ import Testing
         for isLogged in [false, true] {
             var log = ScriptedLog()
             if isLogged { log.query(creation) }
-            log.insert(["name": "visible", "iban": "SECRET", "a": "SECRET", "b": "SECRET"])
+            log.insert(["name": "visible", "iban": "SECRET 1", "a": "SECRET 2", "b": "SECRET 3"])
             for format in Self.formats {
                 let result = try await log.inspect(["--redact", "iban"] + format, isPiped: isPiped, schema: isLogged ? nil : creation)
                 expect(result, has: ["visible"])
             }
+        }
+    }
+
+    @Test("a value that repeats a masked value or a part of it is masked without a definition", arguments: [false, true])
+    func derived(isPiped: Bool) async throws {
+        var log = ScriptedLog()
+        log.insert(["name": "visible", "iban": "de12 secret é", "upper": "DE12SECRETÉ", "tail": "SECRET", "label": "to: De12 SECRET É!"])
+        log.insert(["name": "unrelated", "iban": "de1", "upper": "code12", "tail": "SECONDS", "label": ""])
+        for format in Self.formats + [["--history", "d.t"]] {
+            expect(try await log.inspect(["--redact", "iban"] + format, isPiped: isPiped), has: ["visible", "code12", "SECONDS"])
         }
     }
 
@@ -169,6 +179,17 @@ import Testing
         log.insert(["Host": "%", "User": "visible", "Password": "SECRET"], into: "password_history", of: "mysql", isNamed: isNamed)
         for options in Self.formats + [["--history", "mysql.user"], ["--rewrite-db", "mysql->copy"]] {
             expect(try await log.inspect(options), has: ["visible"])
+        }
+    }
+
+    @Test("the error for a near match shows no password hash")
+    func nearMatch() async throws {
+        let hash = "$2y$10$SECRETabcdefghijklmnop"
+        for (table, column, value) in [("user", "authentication_string", "SECRET"), ("t", "digest", hash), ("t", "city", "Zürich")] {
+            var log = ScriptedLog()
+            log.insert(["Host": "%", "User": "u", column: value], into: table, of: "mysql")
+            let result = try await log.inspect(["--format", "json", "--where", "\(column)='\(value.lowercased())'"])
+            expect(result, code: 64, has: [column == "city" ? "whether 'Zürich' in" : "whether one of the values in"])
         }
     }
 
