@@ -21,9 +21,9 @@ import Testing
     @Test("a node without a leader can name a transaction, but not the end of the log")
     func withoutLeader() throws {
         var point = LocateAnswer(transaction: Self.found, previous: nil, gtidSetBefore: "", purgedGTIDSet: "")
-        try point.checkEndIsKnown(hasLeader: false, gtidOption: "--gtid")
+        try point.checkEndIsKnown(hasLeader: false) { $0 }
         point.transaction = nil
-        try point.checkEndIsKnown(hasLeader: true, gtidOption: "--gtid")
-        #expect(#expect(throws: ToolError.self) { try point.checkEndIsKnown(hasLeader: false, gtidOption: "--gtid") }?.code == .unreachable)
+        try point.checkEndIsKnown(hasLeader: true) { $0 }
+        #expect(#expect(throws: ToolError.self) { try point.checkEndIsKnown(hasLeader: false) { $0 } }?.code == .unreachable)
     }
 }

@@ -100,7 +100,7 @@ struct LocateCommand: LogCommand {
         if time != nil { try point.checkTimeIsRetained(gtidOption: "--gtid") }
         func checkEnd() throws(ToolError) {
             try log.checkIsNotAtHole(point)
-            try point.checkEndIsKnown(hasLeader: answer.hasLeader, gtidOption: "--gtid")
+            try point.checkEndIsKnown(hasLeader: answer.hasLeader) { "--gtid \($0) stops just before it" }
         }
         guard let table else {
             try checkEnd()

@@ -71,6 +71,13 @@ struct PitrCommand: LogCommand {
         transform: GTIDSet.init(typed:))
     var acceptErrant: [GTIDSet] = []
 
+    @Option(
+        help: ArgumentHelp(
+            "With --to-end, if the cluster has no leader: give up the transactions after this one, the last that the remaining node has.",
+            valueName: "gtid"),
+        transform: GTID.init(typed:))
+    var acceptLossAfter: GTID?
+
     @Option(help: ArgumentHelp("The number of applier threads, from 1 to 1024.", valueName: "n"))
     var workers = 8
 
@@ -99,6 +106,7 @@ struct PitrCommand: LogCommand {
 
     func validate() throws {
         let pointCount = [until != nil, before != nil, toEnd].count { $0 }
+        guard toEnd || acceptLossAfter == nil else { throw ValidationError("--accept-loss-after needs --to-end") }
         guard !abort else {
             guard pointCount == 0, skip.isEmpty, database.isEmpty, acceptErrant.isEmpty, source.from == nil else {
                 throw ValidationError("--abort takes only the server; omit the recovery options")
@@ -129,7 +137,7 @@ struct PitrCommand: LogCommand {
         }
         let request = PitrRequest(
             time: time, until: until, timeZone: timeZone, before: before, skip: skip, databases: database, acceptedErrant: acceptErrant,
-            workers: workers, isWithoutSync: noSync)
+            acceptedLossAfter: acceptLossAfter, workers: workers, isWithoutSync: noSync)
         let job = try await PitrJob(request, on: mysql, from: source, isByHand: !isRun, in: dialogue) { () throws(ToolError) in
             try login.account(at: connection)
         }

@@ -1,4 +1,5 @@
 import Common
+import TestSupport
 import Testing
 
 @testable import DataRecovery
@@ -52,4 +53,20 @@ import Testing
             ("ALTER TABLE t ADD KEY (b)", true),
         ])
     func rows(statement: String, isKept: Bool) throws { #expect(try (table(after: [statement]).rows != nil) == isKept) }
+
+    @Test("if the keys of all tables need too much memory, only the largest history is given up", arguments: [10_000, 1000])
+    func memory(maxBytes: Int) throws {
+        let other = TableName(database: "shop", table: "u")
+        let start = LaterChanges.Table(lineage: ColumnLineage(["a"]), rows: RowHistory(key: ["a"]))
+        var changes = LaterChanges(of: [name: start, other: start], ignoresLetterCase: false, incident: nil, maxBytes: maxBytes)
+        let (envelope, gtid) = (EventEnvelope(serverID: 1, checksum: .crc32), try GTID(parsing: "\(SampleStatus.source):1"))
+        for (id, table, count) in [(7, "t", 12), (8, "u", 6)] as [(UInt8, String, UInt8)] {
+            let map = envelope.table(UInt64(id), "shop", table, types: [ColumnType.tiny.rawValue])
+            let rows = envelope.event(.deleteRows, [id, 0, 0, 0, 0, 0, 1, 0, 2, 0, 1, 1] + (0..<count).flatMap { [0, $0] })
+            try changes.take(event: map.span.bytes, .tableMap, .crc32, of: gtid)
+            try changes.take(event: rows.span.bytes, .deleteRows, .crc32, of: gtid)
+        }
+        #expect(changes.tables[name]?.rows?.vacated.count == (maxBytes == 1000 ? nil : 12))
+        #expect(changes.tables[other]?.rows?.vacated.count == 6)
+    }
 }

@@ -357,11 +357,13 @@ struct BackedUpShop {
     /// Expects that the script stops with a reason. The client goes on after errors, as it does with pasted text.
     func expectStop(ofScriptIn output: String, naming reason: String, sourceLocation: SourceLocation = #_sourceLocation) async throws {
         let script = try site.folder.write(
-            output.split(separator: "\n").filter { $0.hasPrefix("  ") }.joined(separator: "\n"), to: "printed.sql")
+            output.split(separator: "\n").filter { $0.hasPrefix("  ") }.joined(separator: "\n")
+                + "\nSELECT IF(@@transaction_read_only, 'read-only', 'writable') session;", to: "printed.sql")
         let result = try await Command.run(
             "\(stock)/../bin/mysql", primary.clientOptions + ["--force"], environment: ["MYSQL_PWD": nil], input: script)
         let first = result.errors.split(separator: "\n").first { $0.hasPrefix("ERROR") }
         #expect(first?.contains(reason) == true, "\(result.errors)\(output)", sourceLocation: sourceLocation)
+        #expect(result.text.hasSuffix("writable\n"), "\(result.text)", sourceLocation: sourceLocation)
     }
 
     /// Runs statements that the command has printed, with the stock client.

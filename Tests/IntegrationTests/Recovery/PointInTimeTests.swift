@@ -43,6 +43,7 @@ extension IntegrationTests {
             try await refusals(site, accident)
             try await cuts(site, accident)
             try await applierError(site, accident)
+            try await leftoverFile(site, accident)
             try await killedCommandAndServer(site, accident)
             try await preparedTransaction(site)
             try await purged(site)
@@ -129,6 +130,21 @@ extension IntegrationTests {
             #expect(try await site.spare.value("SELECT @@sync_binlog") == "7")
             try await site.onSpare("SET GLOBAL super_read_only = OFF; INSERT INTO shop.stock VALUES (2, 0)")
             try await site.recover(["--to-end"], to: accident.end)
+        }
+
+        /// A server that dies while an applier starts leaves a file, and never starts the applier of that channel again.
+        private func leftoverFile(_ site: Site, _ accident: Accident) async throws {
+            try await site.restoreDump()
+            let paths = [try await site.applierProbePath(), try await site.applierProbePath(channel: "kingbus_pitr_2")]
+            defer { for path in paths { try? FileManager.default.removeItem(atPath: path) } }
+            for path in paths { try Data().write(to: URL(filePath: path)) }
+            try await site.closeGate()
+            let first = try site.beginPitr(["--before", accident.drop])
+            try await site.waitAtGate()
+            await first.kill()
+            #expect(try await site.spare.value("SELECT channel_name FROM mysql.slave_master_info") == "kingbus_pitr_3")
+            try await site.openGate()
+            #expect(try await site.recover(["--before", accident.drop], to: accident.beforeDrop).contains("resumes with"))
         }
 
         private func killedCommandAndServer(_ site: Site, _ accident: Accident) async throws {
@@ -231,7 +247,8 @@ extension IntegrationTests {
             try await site.work(on: replica)
             let moment = try await Site.moment(of: replica)
             let options = ["--until", try await site.now(on: replica)]
-            _ = try await site.commit("DROP TABLE shop.orders", on: replica)
+            let drop = try await site.commit("DROP TABLE shop.orders", on: replica)
+            let end = try await Site.moment(of: replica)
             try await site.store(from: replica)
 
             try await site.restoreCopy(keepsUUID: true)
@@ -268,6 +285,10 @@ extension IntegrationTests {
             try await eventually("the last node to have no leader") { await site.cluster.leader() == nil }
             try await site.restoreCopy()
             try await site.recover(options, to: moment)
+            try await site.expectPitrRefusal("--to-end --accept-loss-after \(drop) applies", ["--to-end"], code: 69)
+            try await site.expectPitrRefusal("more would be lost", ["--to-end", "--accept-loss-after", drop + "0"])
+            let text = try await site.recover(["--to-end", "--accept-loss-after", drop], to: end)
+            #expect(text.contains("Any transactions after \(drop)") && !text.contains("end of the cluster log"), "\(text)")
         }
 
         @Test(

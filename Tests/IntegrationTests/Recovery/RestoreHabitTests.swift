@@ -129,6 +129,9 @@ extension IntegrationTests {
                 CREATE TABLE zones (id INT, name CHAR(9), UNIQUE (id, name(2))) PARTITION BY LIST (id) (PARTITION a VALUES IN (1), PARTITION b VALUES IN (2, 3));
                 INSERT INTO zones VALUES (1, 'a'), (3, 'c'); CREATE TRIGGER kept BEFORE DELETE ON orders FOR EACH ROW DO 0
                 """)
+            // The search for that trigger needs more than its first part.
+            try await shop.primary.execute(
+                "CREATE TABLE shop.ticks (id INT);" + String(repeating: "INSERT INTO shop.ticks VALUES (1);", count: 1100))
             let dump = try await shop.dump(options: ["--skip-triggers"])
             try await shop.primary.execute(
                 """

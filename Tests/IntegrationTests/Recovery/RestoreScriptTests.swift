@@ -146,6 +146,27 @@ extension IntegrationTests {
             #expect(unknown.contains("no rows into shop.buyers: other connections may have deleted"), "\(unknown)")
         }
 
+        @Test("a comparison that the account may not run does not count as one without conflicts")
+        func failedCount() async throws {
+            let shop = try await BackedUpShop()
+            try await shop.primary.execute(
+                """
+                USE shop; CREATE TABLE carts (id INT PRIMARY KEY, name CHAR(9)); INSERT INTO carts VALUES (1, 'old'), (2, 'old');
+                CREATE TABLE banks (id INT PRIMARY KEY, name CHAR(9), iban TEXT); INSERT INTO banks VALUES (1, 'ann', 'A');
+                SET sql_log_bin = 0; CREATE USER blind@'127.0.0.1'; GRANT INSERT, UPDATE, TRIGGER ON shop.* TO blind@'127.0.0.1';
+                GRANT ALL ON `shop\\_restored%`.* TO blind@'127.0.0.1'
+                """)
+            let dump = try await shop.dump()
+            try await shop.primary.execute("USE shop; TRUNCATE carts; ALTER TABLE banks DROP iban; INSERT INTO carts VALUES (1, 'new')")
+            try await shop.waitUntilStored()
+            let into = ["--into", shop.site.url(of: shop.primary.name, user: "blind"), "--yes"]
+            let text = try await shop.restore(["shop.carts", "shop.banks", "--backup", dump] + into, exiting: 5).text
+            for finding in ["inserts no rows into shop.carts", "restores no values of shop.banks"] {
+                #expect(text.contains("\(finding): the query that compares it with its copy has failed"), "\(text)")
+            }
+            #expect(!text.contains("INSERT INTO") && !text.contains("UPDATE `shop`"), "\(text)")
+        }
+
         /// The rows of queries in the database `shop`, on one line.
         private func rows(_ queries: String, at shop: BackedUpShop) async throws -> String {
             try await shop.primary.query("USE shop; \(queries)").map { $0.joined(separator: " ") }.joined(separator: ";")

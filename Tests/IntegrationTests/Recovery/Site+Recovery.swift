@@ -86,12 +86,19 @@ extension Site {
 
     /// Empties the spare server, and loads the dump.
     func restoreDump() async throws {
+        // A kill may have left it. The command gets past it, but not a test that runs the plan's statements itself.
+        try? FileManager.default.removeItem(atPath: try await applierProbePath())
         try await onSpare(
             """
             RESET PERSIST; SET GLOBAL read_only = OFF, server_id = \(primary.serverID);
             DROP DATABASE IF EXISTS shop; RESET BINARY LOGS AND GTIDS
             """)
         try await spare.query(contentsOf: folder.path("dump.sql"))
+    }
+
+    /// The file with which the applier of a channel tests the spare server's temporary directory.
+    func applierProbePath(channel: String = "kingbus_pitr") async throws -> String {
+        try await spare.value("SELECT CONCAT(@@replica_load_tmpdir, '/SQL_LOAD-\(channel)', @@server_uuid)")
     }
 
     /// Runs statements that get no GTID.

@@ -123,6 +123,28 @@ extension IntegrationTests {
             try await site.expectPitrRefusal("a backup seems to have been loaded since", ["--to-end", "--skip", wrong])
         }
 
+        @Test("a skipped value that another source brings back during the recovery is reported")
+        func lateConflict() async throws {
+            let site = try await Site.forRecovery()
+            let wrong = try await site.commit("UPDATE shop.stock SET count = -1 WHERE id = 1")
+            _ = try await site.commit("INSERT INTO shop.gate VALUES (1)")
+            try await site.store()
+            try await site.restoreDump()
+            try await site.closeGate()
+            let command = try site.beginPitr(["--to-end", "--skip", wrong])
+            try await site.waitAtGate()
+            // Otherwise the command might stop the channel before the server has applied the late transaction.
+            command.signal(SIGSTOP)
+            defer { command.signal(SIGCONT) }
+            let late = "10000000-1111-1111-1111-111111111111:1"
+            try await site.primary.execute("SET gtid_next = '\(late)'; UPDATE shop.stock SET count = count - 1 WHERE id = 1")
+            try await site.openGate()
+            try await site.spare.waitToApply(late)
+            command.signal(SIGCONT)
+            #expect(try await command.exit(within: .seconds(120)) == .code(1), "\(site.pitrErrors)")
+            #expect(site.pitrErrors.contains("\(late) was committed and applied during the recovery"), "\(site.pitrErrors)")
+        }
+
         @Test("MySQL 5.7 without a binlog is recovered, with a filter and a skipped transaction")
         func oldRelease() async throws {
             try await MySQLRelease.v57.require()

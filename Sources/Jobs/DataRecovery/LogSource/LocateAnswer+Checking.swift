@@ -16,14 +16,13 @@ extension LocateAnswer {
 
     /// Refuses the end of the log of a node without a leader. Other nodes may have newer transactions.
     ///
-    /// - Parameter gtidOption: the command's option for the recovery point before a transaction.
-    package func checkEndIsKnown(hasLeader: Bool, gtidOption: String) throws(ToolError) {
+    /// - Parameter wayOn: the command's options for going on with this node, given its last GTID, and what they do.
+    package func checkEndIsKnown(hasLeader: Bool, wayOn: (String) -> String) throws(ToolError) {
         guard transaction == nil, !hasLeader else { return }
         throw ToolError(
             .unreachable,
             "cannot determine the end of the cluster log, because the node has no leader and may lack the newest transactions",
             hint: "wait for a leader, read the archive with --from, or rebuild a lost cluster with kingbus-ctl recover"
-                + (previous.map { "; the node's last transaction is at \($0.time), and \(gtidOption) \($0.gtid) stops just before it" }
-                    ?? ""))
+                + (previous.map { "; the node's last transaction is at \($0.time), and \(wayOn($0.gtid))" } ?? ""))
     }
 }

@@ -21,11 +21,18 @@ struct ApplierFailure {
     /// Whether the transaction may be left out. Without its `XA COMMIT`, the rows of a committed transaction would be missing.
     var maySkip: Bool { gtid != nil && number != Self.unknownXID }
 
+    /// Whether the applier cannot start because of a file that a crash has left.
+    ///
+    /// An applier tests its temporary directory by creating and removing `SQL_LOAD-<channel><server_uuid>`. If the server dies in between,
+    /// each later start of that channel fails with EEXIST, which is 17. The error has no number of its own.
+    var isBlockedByFile: Bool { gtid == nil && message.contains(/SQL_LOAD-[^']*' \(\D*17\b/) }
+
     /// The likely cause, and what to do about it.
     func hint(for plan: PitrPlan) -> String {
         let again = "; fix the cause and run the command again"
         switch number {
         case Self.unknownXID: return Self.earlierXAHint
+        case _ where isBlockedByFile: return "a crash has left that file; remove it on the server's host, and run the command again"
         case _ where !plan.skip.isEmpty: return "the failed transaction may depend on a skipped transaction" + again
         // An unknown database, table, routine, trigger or event.
         case 1049, 1051, 1146, 1305, 1360, 1539:

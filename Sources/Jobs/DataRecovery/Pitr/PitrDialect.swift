@@ -14,10 +14,22 @@ struct PitrDialect {
     /// Whether the server is older than MySQL 8.0.26.
     let isOld: Bool
 
-    init(of release: ServerVersion) { isOld = release < Self.firstNewRelease }
-
     /// The name of the recovery's channel.
-    var channel: String { isOld ? "" : PitrPlan.channel }
+    let channel: String
+
+    /// - Parameter channelNumber: 1 for `kingbus_pitr`, 2 for `kingbus_pitr_2`, and so on.
+    init(of release: ServerVersion, channelNumber: Int) {
+        isOld = release < Self.firstNewRelease
+        channel = isOld ? "" : PitrPlan.channel + (channelNumber == 1 ? "" : "_\(channelNumber)")
+    }
+
+    /// The number in the name of a recovery's channel; nil for another channel.
+    static func number(ofChannel name: String) -> Int? {
+        guard name != PitrPlan.channel else { return 1 }
+        guard name.hasPrefix(PitrPlan.channel + "_") else { return nil }
+        return UInt16(name.dropFirst(PitrPlan.channel.count + 1)).map { Int($0) }
+    }
+
     private var words: ReplicationWords { isOld ? .old : ReplicationWords(of: Self.firstNewRelease) }
 
     /// The word in `STOP REPLICA`.

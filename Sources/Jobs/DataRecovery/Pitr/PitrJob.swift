@@ -48,7 +48,7 @@ package struct PitrJob: PlannedJob {
             ports: status.mysqlPorts, clusterUUID: status.serverUUID, clusterName: status.clusterName, user: account.user,
             password: account.password,
             tls: source.tls(status))
-        let point = try await request.recoveryPoint(after: restored.facts.executed, client)
+        let (point, mayLackLatest) = try await request.recoveryPoint(after: restored.facts.executed, client)
         try source.checkReplay(after: restored.facts.executed, to: point)
         let log = try nodes.log()
         try restored.check(lowerCaseTableNames: log.lowerCaseTableNames)
@@ -63,6 +63,7 @@ package struct PitrJob: PlannedJob {
                     + " for replicas")
         }
         var report = PitrReport(plan, server: mysql.endpoint, point: point, skipped: await Self.describe(plan.skip, client))
+        report.mayLackLatest = mayLackLatest
         let node = try nodes.node(for: plan)
         let forecast = try Self.forecast(plan, mysql, try nodes.scan(at: node), log, dialogue)
         try forecast.check(systemTimeZone: log.systemTimeZone)
@@ -141,9 +142,9 @@ package struct PitrJob: PlannedJob {
         _ plan: PitrPlan, _ mysql: MySQLSession, _ scan: LogScan, _ log: PitrNodes.Log, _ dialogue: Dialogue
     ) throws(ToolError) -> PitrForecast {
         let (ignoresCase, filter) = (plan.server.ignoresLetterCase, plan.filter)
-        let contents = try mysql.read { connection throws(ClientError) in
-            try ServerContents(of: connection, ignoresLetterCase: ignoresCase, readsReferences: filter != nil)
-        }
+        // MySQL 5.7 opens every table to list the foreign keys.
+        let keys = filter == nil ? [] : try ServerForeignKey.all(in: mysql)
+        let contents = try mysql.read { connection throws(ClientError) in try ServerContents(of: connection, plan.server, keys: keys) }
         if plan.missing.count >= Self.manyTransactions, !dialogue.isJSON {
             let text = "reading the statements of \(Wording.transactions(plan.missing.count))"
             dialogue.report(text)
@@ -161,7 +162,7 @@ package struct PitrJob: PlannedJob {
     private func recover(from node: HostPort, _ dialogue: Dialogue) async throws(ToolError) -> GTIDSet {
         let signals = StopSignals()
         defer { signals.release() }
-        let run = PitrRun(plan: plan, mysql: mysql, nodes: nodes, dialogue: dialogue, isInterrupted: { StopSignals.areCaught })
+        var run = PitrRun(plan: plan, mysql: mysql, nodes: nodes, dialogue: dialogue, isInterrupted: { StopSignals.areCaught })
         do throws(ToolError) { return try await run.run(from: node) } catch {
             guard !StopSignals.areCaught, let failure = ApplierFailure(on: mysql.connection, plan.server.dialect), failure.maySkip,
                 let gtid = failure.gtid,

@@ -65,16 +65,15 @@ struct PitrNodes {
 
     /// The primary's databases, with an empty table, and its tables in those of `databases`; nil if the node does not show them to the user.
     ///
-    /// - Parameter ignoresLetterCase: whether `databases` are in lower case.
-    func primaryTables(at node: HostPort, in databases: Set<String>, ignoresLetterCase: Bool) -> Set<TableName>? {
+    /// - Parameter server: the server that has `databases`.
+    func primaryTables(at node: HostPort, in databases: Set<String>, of server: some NameFolding) -> Set<TableName>? {
         guard let session = try? session(at: node) else { return nil }
         func names(_ question: String) -> [String]? {
             try? session.rows(question).compactMap(\.first)
         }
-        func folded(_ name: String) -> String { ignoresLetterCase ? name.lowercased() : name }
         guard let all = names("SHOW DATABASES")?.filter({ !SQLText.systemDatabases.contains($0) }), !all.isEmpty else { return nil }
         var found = Set(all.map { TableName(database: $0, table: "") })
-        for database in all where databases.contains(folded(database)) {
+        for database in all where databases.contains(server.folded(database)) {
             guard let tables = names("SHOW TABLES FROM \(SQLText.identifier(database))") else { return nil }
             found.formUnion(tables.map { TableName(database: database, table: $0) })
         }

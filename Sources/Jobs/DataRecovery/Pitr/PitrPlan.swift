@@ -17,7 +17,7 @@ struct PitrPlan {
     /// An old server needs statements for each skipped transaction.
     private static let maxSkipsOfOldServer: UInt64 = 1000
 
-    let server: RestoredServer
+    var server: RestoredServer
     /// The first transaction that the server must not get; nil for the end of the log.
     let before: GTID?
     /// All transactions before the recovery point.
@@ -180,12 +180,17 @@ struct PitrPlan {
         statements += ["\(dialect.save) super_read_only = ON, server_id = \(server.newServerID)", "\(dialect.save) \(noting(note.text))"]
         let skipped = skip.union((dialect.isOld ? filteredXA.union(filteredOut) : filteredXA).intersection(goal))
         statements += dialect.setting(wantedValues) + dialect.skipping(skipped.subtracting(server.facts.executed))
+        return statements + creatingChannel(from: node, user: user, password: password)
+    }
+
+    /// The last statements of ``beginning(from:user:password:)``.
+    func creatingChannel(from node: HostPort, user: String, password: String?) -> [String] {
         let checks = ChannelTLS().raised(to: tls ?? LinkTLS()).options(replacing: ChannelTLS()).filter { $0 != "SSL=1" }
         let options = [
             "USER=\(SQLText.quoted(Self.login(of: user, before: bound)))", "PASSWORD=\(password.map(SQLText.quoted) ?? "'…'")",
             "AUTO_POSITION=1", "CONNECT_RETRY=1", "RETRY_COUNT=86400", "SSL=\(server.hasTLS ? 1 : 0)",
         ]
-        return statements + [dialect.changeSource(to: node, options: options + checks)] + dialect.filtering(filter) + [start]
+        return [dialect.changeSource(to: node, options: options + checks)] + dialect.filtering(filter) + [start]
     }
 
     /// The statement that starts the channel.

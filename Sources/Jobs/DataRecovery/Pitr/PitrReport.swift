@@ -20,6 +20,8 @@ struct PitrReport: Encodable {
     @Nullable var previous: LocatedTransaction?
     /// The first transaction after the recovery point; nil at the end of the log.
     @Nullable var next: LocatedTransaction?
+    /// Whether the end of the log is that of a node without a leader. Other nodes may have transactions after ``previous``.
+    var mayLackLatest: Bool = false
     /// How many transactions are to be applied.
     var transactions: UInt64
     var gtidSet: String
@@ -77,6 +79,7 @@ struct PitrReport: Encodable {
 
     enum CodingKeys: String, CodingKey {
         case server, previous, next, transactions, skipped, statements, databases, removals
+        case mayLackLatest = "may_lack_latest"
         case removalCount = "removal_count"
         case missingTables = "missing_tables"
         case eventStatements = "event_statements"
@@ -99,16 +102,21 @@ struct PitrReport: Encodable {
         for transaction in skipped { add("skipped", transaction) }
         if let previous, !skipped.contains(previous) { add(next == nil ? "last in the log" : "last before recovery point", previous) }
         if let next { add("first after recovery point", next) }
-        guard !isAtRecoveryPoint else { return table.text + "\n\(server) is already at the \(place). Nothing was changed.\n" }
+        guard !isAtRecoveryPoint else { return table.text + lossText + "\n\(server) is already at the \(place). Nothing was changed.\n" }
         let more = UInt64(clamping: removalCount - removals.count)
         let earlier = more > 0 ? "\(Wording.count(more, "earlier statement also removes", "earlier statements also remove")) data.\n" : ""
         let skipping = skippedCount == 0 ? "" : ", and skips \(skippedCount)"
-        return table.text + earlier
+        return table.text + earlier + lossText
             + "\n\(server) \(isResumed ? "resumes with" : "needs") \(Wording.transactions(transactions))\(skipping): "
             + Wording.briefSet(gtidSet) + "\n"
     }
 
-    private var place: String { next == nil ? "end of the cluster log" : "recovery point" }
+    private var place: String { next != nil ? "recovery point" : mayLackLatest ? "end of the remaining log" : "end of the cluster log" }
+
+    private var lossText: String {
+        guard mayLackLatest, let previous else { return "" }
+        return "The cluster has no leader. Any transactions after \(previous.gtid), committed at \(previous.time), are given up.\n"
+    }
 
     /// A truncated dump has the GTIDs of a complete one.
     private var tablesText: String {
@@ -140,6 +148,6 @@ struct PitrReport: Encodable {
                     + " the events that were active:")
             lines.append(String(PastedSQL.text(of: eventStatements.map { $0 + ";" }).dropLast()))
         }
-        return lines.map { $0 + "\n" }.joined() + tablesText
+        return lines.map { $0 + "\n" }.joined() + lossText + tablesText
     }
 }

@@ -16,13 +16,15 @@ package struct PitrRequest {
     /// The only ones that are changed; empty for all.
     let databases: [String]
     let acceptedErrant: [GTIDSet]
+    /// The last transaction of a cluster without a leader, if the user gives up those after it.
+    let acceptedLossAfter: GTID?
     /// From 1 to 1024.
     let workers: Int
     let isWithoutSync: Bool
 
     package init(
         time: TypedTime?, until: String?, timeZone: String?, before: GTID?, skip: [GTIDSet], databases: [String], acceptedErrant: [GTIDSet],
-        workers: Int, isWithoutSync: Bool
+        acceptedLossAfter: GTID? = nil, workers: Int, isWithoutSync: Bool
     ) {
         self.time = time
         self.until = until
@@ -31,6 +33,7 @@ package struct PitrRequest {
         self.skip = skip
         self.databases = databases
         self.acceptedErrant = acceptedErrant
+        self.acceptedLossAfter = acceptedLossAfter
         self.workers = workers
         self.isWithoutSync = isWithoutSync
     }
@@ -38,11 +41,25 @@ package struct PitrRequest {
     private var toEnd: Bool { time == nil && before == nil }
 
     /// Finds the recovery point for a server with these transactions.
-    func recoveryPoint(after executed: GTIDSet, _ client: AdminClient) async throws(ToolError) -> LocateAnswer {
+    ///
+    /// - Returns: also whether other nodes may have later transactions, which the user gives up.
+    func recoveryPoint(
+        after executed: GTIDSet, _ client: AdminClient
+    ) async throws(ToolError) -> (point: LocateAnswer, mayLackLatest: Bool) {
         let target: LocateTarget = time.map { .time($0.microseconds) } ?? before.map { .gtid($0) } ?? .end
         let answer = try await client.locate(target, after: executed)
         let point: LocateAnswer = try answer.decoded()
-        try point.checkEndIsKnown(hasLeader: answer.hasLeader, gtidOption: "--before")
+        if let last = acceptedLossAfter {
+            guard try point.transactionsBefore().contains(last) else {
+                throw .refusal(
+                    "the node that responds does not have \(last), so more would be lost than --accept-loss-after accepts",
+                    "start the node that has it, or omit that option to see the last transaction of this node")
+            }
+            return (point, !answer.hasLeader)
+        }
+        try point.checkEndIsKnown(hasLeader: answer.hasLeader) {
+            "--to-end --accept-loss-after \($0) applies everything up to it, and gives up all later transactions"
+        }
         guard point.transaction != nil || toEnd else {
             throw .refusal(
                 "the cluster log has no transaction at or after that time"
@@ -50,14 +67,14 @@ package struct PitrRequest {
                 "check --time-zone (\(timeZone ?? "UTC")), or use --to-end")
         }
         if time != nil { try point.checkTimeIsRetained(gtidOption: "--before") }
-        return point
+        return (point, false)
     }
 
     /// - Throws: if the log does not lead from the server's data to the recovery point.
     func plan(
         for restored: RestoredServer, to point: LocateAnswer, beforePoint: GTIDSet, _ log: PitrNodes.Log
     ) throws(ToolError) -> PitrPlan {
-        let names = Set(databases.map { restored.ignoresLetterCase ? $0.lowercased() : $0 }).sorted()
+        let names = Set(databases.map { restored.folded($0) }).sorted()
         var plan = PitrPlan(
             server: restored, before: try point.transaction.map(Self.gtid(of:)),
             goal: toEnd ? beforePoint.union(log.executed) : beforePoint,

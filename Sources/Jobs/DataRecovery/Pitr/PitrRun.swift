@@ -13,7 +13,7 @@ struct PitrRun {
     /// If no transaction ends for this long, the server is asked why. The first statements wait as long for a lock.
     private static let stallSeconds = 5
 
-    let plan: PitrPlan
+    var plan: PitrPlan
     let mysql: MySQLSession
     let nodes: PitrNodes
     let dialogue: Dialogue
@@ -27,7 +27,7 @@ struct PitrRun {
     /// - Parameter node: a node that was seen to end its dump at the recovery point.
     /// - Returns: the server's transactions.
     /// - Throws: an error whose message has the facts, and whose hint is for a user of `pitr`.
-    func run(from node: HostPort) async throws(ToolError) -> GTIDSet {
+    mutating func run(from node: HostPort) async throws(ToolError) -> GTIDSet {
         let beginning = plan.beginning(from: node, user: nodes.user, password: nodes.password)
         try mysql.execute(
             recovery: ["SET SESSION lock_wait_timeout = \(Self.stallSeconds)"] + beginning + ["SET SESSION lock_wait_timeout = DEFAULT"])
@@ -43,7 +43,7 @@ struct PitrRun {
         return executed
     }
 
-    private func waitForRecoveryPoint(from first: HostPort) async throws(ToolError) {
+    private mutating func waitForRecoveryPoint(from first: HostPort) async throws(ToolError) {
         var watch = PitrWatch(plan, clusterUUID: nodes.clusterUUID, nodeCount: nodes.ports.count)
         var node = first
         let (start, rate, missing) = (Deadline.now, ProgressRate(), plan.missing)
@@ -59,7 +59,7 @@ struct PitrRun {
             case .wait: break
             case .finish: return
             case .fail(let error): throw error
-            case .reportApplierError: try passApplierError(sample)
+            case .reportApplierError: try passApplierError(sample, readingFrom: node)
             case .changeNode(let reason):
                 guard let next = try? nodes.node(for: plan, after: node) else { break }
                 dialogue.report("the server now replicates from \(next): \(reason)")
@@ -94,11 +94,17 @@ struct PitrRun {
         return "[\(bar)] \(done) of \(Wording.transactions(total)), \(rate.text(done: done, left: total - done, unit: ""))"
     }
 
-    /// Lets the server go on if the filter should have left the failed statement out, or if it is not needed.
-    private func passApplierError(_ sample: PitrWatch.Sample) throws(ToolError) {
+    /// Lets the server go on if the filter should have left the failed statement out, or if it is not needed. A channel that
+    /// cannot start gets another name.
+    private mutating func passApplierError(_ sample: PitrWatch.Sample, readingFrom node: HostPort) throws(ToolError) {
         let failure =
             ApplierFailure(on: mysql.connection, dialect)
             ?? ApplierFailure(gtid: nil, number: 0, message: sample.channel?.applierError ?? "")
+        if failure.isBlockedByFile, !dialect.isOld {
+            try mysql.execute(recovery: [dialect.stop, dialect.reset])
+            plan.server.blockedChannelCount += 1
+            return try mysql.execute(recovery: plan.creatingChannel(from: node, user: nodes.user, password: nodes.password))
+        }
         if let gtid = failure.gtid, !sample.executed.contains(gtid),
             plan.filter?.excludesStatement(ofError: failure.message) == true || leavesOut(failure)
         {

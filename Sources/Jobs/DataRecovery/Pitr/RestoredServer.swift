@@ -3,7 +3,7 @@ import MySQLClient
 import MySQLWire
 
 /// A MySQL server on which a backup was restored.
-struct RestoredServer {
+struct RestoredServer: NameFolding {
     /// The variables that a recovery changes only while it runs.
     static let changedVariables: [String] = [
         "replica_parallel_type", "replica_parallel_workers", "replica_preserve_commit_order", "sync_binlog",
@@ -25,9 +25,14 @@ struct RestoredServer {
     var systemTimeZone: String = "UTC"
     /// Whether it can read from a node with TLS. Some builds of MySQL 5.7 have no TLS 1.2.
     var hasTLS: Bool = true
+    /// How many names of the recovery's channel it has refused in this run: see ``ApplierFailure/isBlockedByFile``.
+    var blockedChannelCount: Int = 0
 
     var facts: ObservedServer { replica.facts }
-    var dialect: PitrDialect { PitrDialect(of: facts.release) }
+    var dialect: PitrDialect {
+        let present = facts.channels.compactMap { PitrDialect.number(ofChannel: $0.name) }.first
+        return PitrDialect(of: facts.release, channelNumber: (present ?? 1) + blockedChannelCount)
+    }
 
     /// Whether a parallel applier can wait forever there: if the relay logs are full, and a lost connection has truncated a transaction
     /// (MySQL's bug 117407). From 9.3 on, the applier always has workers.

@@ -21,25 +21,20 @@ struct ServerContents {
 extension ServerContents {
     /// Asks the server. Nothing is changed there.
     ///
-    /// - Parameter readsReferences: whether ``references`` is wanted. MySQL 5.7 opens every table for it.
-    init(of connection: MySQLConnection, ignoresLetterCase: Bool, readsReferences: Bool) throws(ClientError) {
+    /// - Parameter keys: its foreign keys, if ``references`` is wanted.
+    init(of connection: MySQLConnection, _ server: some NameFolding, keys: [ServerForeignKey]) throws(ClientError) {
         func names(_ question: String) throws(ClientError) -> [[String]] {
             let rows = try connection.query(question)
             return rows.rows.indices.map { row in
-                rows.columns.indices.map { rows.text(row: row, column: $0) ?? "" }.map { ignoresLetterCase ? $0.lowercased() : $0 }
+                rows.columns.indices.map { rows.text(row: row, column: $0) ?? "" }.map { server.folded($0) }
             }
         }
         databases = Set(try names("SHOW DATABASES").joined())
         tables = Set(
             try names("SELECT table_schema, table_name FROM information_schema.tables").map { TableName(database: $0[0], table: $0[1]) })
         preparedXA = try connection.preparedTransactions()
-        guard readsReferences else { return }
-        references = try names(
-            "SELECT constraint_schema, table_name, unique_constraint_schema, referenced_table_name"
-                + " FROM information_schema.referential_constraints"
-        )
-        .filter { $0[0] != $0[2] }
-        .map { Reference(child: TableName(database: $0[0], table: $0[1]), parent: TableName(database: $0[2], table: $0[3])) }
+        references = keys.map { Reference(child: server.folded($0.child), parent: server.folded($0.parent)) }
+            .filter { $0.child.database != $0.parent.database }
     }
 }
 

@@ -13,7 +13,7 @@ struct TableInventory {
     private static let windowBytes: UInt64 = 16 << 20
 
     /// The tables that the log has created or changed, and has not dropped.
-    struct Census: LogVisitor {
+    struct Census: LogVisitor, NameFolding {
         let ignoresLetterCase: Bool
         /// By their names on the server, each as the log spells it.
         private(set) var tables: [TableName: TableName] = [:]
@@ -33,8 +33,6 @@ struct TableInventory {
                 }
             }
         }
-
-        private func folded(_ name: TableName) -> TableName { ignoresLetterCase ? name.lowercased : name }
     }
 
     /// What the primary has now; nil if it is not known.
@@ -70,7 +68,7 @@ extension TableInventory {
         let (plan, scan) = (forecast.plan, try nodes.scan(at: node))
         let ignoresCase = plan.server.ignoresLetterCase
         self.init(
-            primary: nodes.primaryTables(at: node, in: forecast.contents.databases, ignoresLetterCase: ignoresCase),
+            primary: nodes.primaryTables(at: node, in: forecast.contents.databases, of: plan.server),
             later: LogAnalysis(ignoresLetterCase: ignoresCase))
         let maxBytes = missing(in: forecast).isEmpty ? Self.windowBytes : .max
         let excluded = plan.goal.subtracting(plan.skip).union(purged)

@@ -8,7 +8,7 @@ import MySQLClient
 ///     try scan.read(after: backup, before: point, into: &analysis)
 ///
 /// A ``TableName`` with an empty table stands for a database.
-struct LogAnalysis: LogVisitor {
+struct LogAnalysis: LogVisitor, NameFolding {
     /// A DROP, a TRUNCATE, or another statement that removes rows without row events.
     struct Removal: Hashable {
         let statement: ScannedStatement
@@ -288,9 +288,6 @@ struct LogAnalysis: LogVisitor {
         if name.table.isEmpty { created = created.filter { $0.database != name.database } }
         dropped.insert(name)
     }
-
-    private func folded(_ name: String) -> String { ignoresLetterCase ? name.lowercased() : name }
-    private func folded(_ name: TableName) -> TableName { ignoresLetterCase ? name.lowercased : name }
 }
 
 extension TableName {

@@ -63,10 +63,12 @@ struct LogScan {
     ///   - before: the scan ends before this transaction; nil for the end.
     ///   - maxCount: the scan also ends after so many transactions.
     ///   - maxBytes: the scan also ends after the transaction that exceeds this size.
+    ///   - countBytes: gets the size of each event.
     /// - Returns: the transactions that were read.
     @discardableResult
     func read(
-        after excluded: GTIDSet, before: GTID?, maxCount: UInt64 = .max, maxBytes: UInt64 = .max, into visitor: inout some LogVisitor
+        after excluded: GTIDSet, before: GTID?, maxCount: UInt64 = .max, maxBytes: UInt64 = .max, into visitor: inout some LogVisitor,
+        countBytes: (Int) -> Void = { _ in }
     ) throws(ToolError) -> GTIDSet {
         var (state, count, bytes) = (State(), UInt64(0), UInt64(0))
         let binlog: ServerBinlog
@@ -77,6 +79,7 @@ struct LogScan {
             var reader = try EventReader(ByteInput(path: file, of: binlog))
             while let header = try reader.next() {
                 bytes += UInt64(header.eventLength)
+                countBytes(Int(header.eventLength))
                 guard header.type != .transactionPayload else {
                     try state.takePayload(&reader, &visitor)
                     continue

@@ -13,6 +13,8 @@ struct RestoreJob: PlannedJob {
     private let point: RestoreLog.RecoveryPoint
     private let plan: ReplayPlan
     private let planned: RestoreReport
+    /// What is known of the log after the recovery point before the load.
+    private let expected: Aftermath
 
     /// Reads the log up to the recovery point, and what the backup has.
     ///
@@ -35,23 +37,24 @@ struct RestoreJob: PlannedJob {
             point.accident?.harms.values.joined().filter { $0.place == point.accident?.first.place && !$0.statement.outline.isConditional }
             ?? []
         let contents = try replay.survey(for: analysis)
-        // It is read only if it is needed, and once for each selection.
-        var aftermath: Aftermath?
-        func readAftermath() async -> Aftermath {
-            if let aftermath { return aftermath }
-            let found = await Self.aftermath(of: point, replay, request)
-            aftermath = found
-            return found
+        let keys =
+            request.searchesAccident
+            ? [] : CascadeSearch.actions(in: contents, analysis, production: try delivery.target?.foreignKeys() ?? [])
+        let parents = CascadeSearch.parents(in: replay.selection, by: keys)
+        let mayOmitObjects = OmittedObjects.isPossible(in: contents, replay)
+        var aftermath = Self.emptyAftermath(of: point, replay, request)
+        if let accident = point.accident {
+            // The search for it has already read the log.
+            aftermath.add(accident)
+        } else if mayOmitObjects || !parents.isEmpty {
+            let followed = Dictionary(parents.map { ($0, LaterChanges.Table(lineage: ColumnLineage([]))) }) { first, _ in first }
+            aftermath = await aftermath.reading(replay.log, after: point, following: followed, incident: nil)
         }
-        if !request.searchesAccident {
-            let keys = try delivery.target?.foreignKeys() ?? []
-            delivery.include(
-                await CascadeSearch.children(of: replay, contents, analysis, production: keys, after: point) { await readAftermath() })
-            if !delivery.cascaded.isEmpty { aftermath = nil }
-            replay.selection = delivery.selection
-        }
+        delivery.include(CascadeSearch.children(of: replay, contents, analysis, by: keys, aftermath))
+        replay.selection = delivery.selection
         plan = try replay.plan(for: analysis, contents, harmed: Set(harms.map(\.table)).filter { !$0.table.isEmpty })
-        try await OmittedObjects.check(replay, contents, at: point) { await readAftermath() }
+        if mayOmitObjects { try await OmittedObjects.check(replay, contents, at: point, aftermath, in: dialogue) }
+        expected = aftermath
         report.backup?.add(plan, isSQL: replay.backup.isSQL)
         report.sameConnection = await Self.action(at: point, replay, request, in: dialogue)
         (self.replay, self.delivery, self.point, planned) = (replay, delivery, point, report)
@@ -84,7 +87,7 @@ struct RestoreJob: PlannedJob {
         do throws(ToolError) {
             let replayed = TableDelivery.Replayed(
                 plan: plan, log: replay.log, point: point, removedKeys: loaded.removedKeys,
-                aftermath: await Self.aftermath(of: point, replay, delivery.request), isFromDump: replay.backup.isSQL)
+                expected: expected, unread: Self.emptyAftermath(of: point, replay, delivery.request), isFromDump: replay.backup.isSQL)
             let shapes = try await delivery.deliver(
                 from: try replay.server.connect(), replayed: replayed, trialServer: keeps ? nil : replay.server, into: &report, dialogue)
             if replay.backup.isSQL { report.roundedColumns = shapes.flatMap(\.shortFloats) }
@@ -101,17 +104,8 @@ struct RestoreJob: PlannedJob {
             hint: "the production table is not compatible with the restored table; edit the script")
     }
 
-    /// A hole in an archive may hide the log after the recovery point. The tables are right without it.
-    private static func aftermath(of point: RestoreLog.RecoveryPoint, _ replay: BackupReplay, _ request: RestoreRequest) async -> Aftermath
-    {
-        let log = replay.log
-        var aftermath = Aftermath(
-            replay.selection, ignoresLetterCase: log.ignoresLetterCase, next: point.next, time: request.time?.microseconds)
-        if let end = try? await log.recoveryPoint(at: .end), let found = try? log.scan(after: point.goal, to: end, with: aftermath) {
-            aftermath = found
-        }
-        if let accident = point.accident { aftermath.add(accident) }
-        return aftermath
+    private static func emptyAftermath(of point: RestoreLog.RecoveryPoint, _ replay: BackupReplay, _ request: RestoreRequest) -> Aftermath {
+        Aftermath(replay.selection, ignoresLetterCase: replay.log.ignoresLetterCase, next: point.next, time: request.time?.microseconds)
     }
 
     /// Nil also for a recovery point at a time, since any connection may have the next transaction. An error is only reported, because the

@@ -12,7 +12,10 @@ struct TableDelivery {
         let point: RestoreLog.RecoveryPoint
         /// See ``LoadedBackup/removedKeys``.
         let removedKeys: [ServerForeignKey]
-        let aftermath: Aftermath
+        /// What was known of the log after the recovery point before the load, which may have taken hours.
+        let expected: Aftermath
+        /// An empty one, to read that log into.
+        let unread: Aftermath
         /// Whether the backup has its values as text.
         let isFromDump: Bool
     }
@@ -70,9 +73,6 @@ struct TableDelivery {
         let names = engines.filter { !BackupContents.Table.borrowingEngines.contains($0.value.uppercased()) }.keys.sorted()
         let leftOut = Set(engines.keys).subtracting(names).union(replayed?.plan.scope.volatile ?? []).sorted()
         report.leftOut = leftOut.map(\.plain)
-        if case let lost = leftOut.filter({ replayed?.aftermath.removes($0) == true }), !lost.isEmpty {
-            report.shortfalls.append("The script does not create \(Wording.list(lost.map(\.plain))). Create these tables yourself.")
-        }
         if let absent = selection.names.first(where: { !names.contains(where: TableSelection(names: [$0]).contains) }) {
             throw ToolError(
                 .failure,
@@ -101,8 +101,16 @@ struct TableDelivery {
         let keys = try servers.production.map { session throws(ToolError) in try ServerForeignKey.all(in: session) } ?? []
         let copyNames = Dictionary(copies.map { ($0.shape.name, $0.name) }) { first, _ in first }
         func copy(of table: TableName) -> TableName { copyNames[table] ?? SQLDumpWriter.copy(of: table) }
-        let tables = try await returns(of: shapes, servers, keys: keys, replayed)
-        let script = try makeRecoveryScript(of: tables, copy: copy, servers, replayed?.aftermath)
+        let (tables, aftermath) = try await returns(of: shapes, servers, keys: keys, replayed)
+        let script = try makeRecoveryScript(of: tables, copy: copy, servers, aftermath)
+        if case let lost = leftOut.filter({ aftermath?.removes($0) == true }), !lost.isEmpty {
+            report.shortfalls.append("The script does not create \(Wording.list(lost.map(\.plain))). Create these tables yourself.")
+        }
+        if let failure = aftermath?.failure, case let present = tables.filter({ $0.present != nil }), !present.isEmpty {
+            report.shortfalls.append(
+                "The cluster log after the recovery point cannot be read (\(failure.reason)), so the script may not repair all damage to"
+                    + " \(Wording.list(present.map(\.name.plain))). Compare these tables with their copies.")
+        }
         if let path = request.dump {
             // The file creates its own copies, whatever names --into has used.
             let databases = Set(copyNames.map { [$0.value, SQLDumpWriter.copy(of: $0.key)].map { SQLText.identifier($0.database) + "." } })
@@ -151,30 +159,51 @@ struct TableDelivery {
     }
 
     /// - Parameter keys: the foreign keys of production.
+    /// - Returns: also what the log has after the recovery point; nil for a spare server.
     private func returns(of shapes: [TableShape], _ servers: ScriptServers, keys: [ServerForeignKey], _ replayed: Replayed?)
-        async throws(ToolError) -> [TableReturn]
+        async throws(ToolError) -> (tables: [TableReturn], aftermath: Aftermath?)
     {
-        var (restored, followed) = ([DefinedTable](), [TableName: LaterChanges.Table]())
+        var restored: [DefinedTable] = []
         for shape in shapes {
             var table = try DefinedTable(shape, in: servers.source)
             table.keys += (replayed?.removedKeys ?? []).filter { $0.child == shape.name }.compactMap {
                 $0.clause.flatMap { ForeignKeyClause($0, in: shape.name.database) }
             }
             restored.append(table)
-            guard let aftermath = replayed?.aftermath, !aftermath.removes(shape.name),
-                selection.names.contains(shape.name) || !aftermath.harms(of: shape.name).isEmpty
-            else { continue }
-            followed[shape.name] = LaterChanges.Table(table, lost: aftermath.droppedColumns(of: shape))
         }
-        var later: [TableName: LaterChanges.Table] = [:]
-        if let replayed { later = await replayed.log.changes(of: followed, after: replayed.point, incident: request.before) }
+        var (aftermath, later): (Aftermath?, [TableName: LaterChanges.Table]) = (nil, [:])
+        if let replayed { (aftermath, later) = await readLog(for: restored, replayed) }
         for name in later.keys { later[name]?.rows?.keepRestoredKeys { servers.count(restored: "FROM \(name.quoted) r WHERE \($0)") } }
-        return try restored.map { table throws(ToolError) in
+        let tables = try restored.map { table throws(ToolError) in
             try TableReturn(
-                of: table, isNamed: selection.names.contains(table.name), isCascaded: cascaded.contains(table.name), replayed?.aftermath,
+                of: table, isNamed: selection.names.contains(table.name), isCascaded: cascaded.contains(table.name), aftermath,
                 later: later[table.name], hasIncident: replayed != nil && request.before != nil,
                 production: servers.production.map { ($0, keys) })
         }
+        return (tables, aftermath)
+    }
+
+    /// Reads the log after the recovery point. The incident decides which tables are followed, and by which keys. So the log is read a
+    /// second time if the incident turns out to be another than expected.
+    private func readLog(for tables: [DefinedTable], _ replayed: Replayed) async -> (Aftermath, [TableName: LaterChanges.Table]) {
+        func followed(after aftermath: Aftermath) -> [TableName: LaterChanges.Table] {
+            var followed: [TableName: LaterChanges.Table] = [:]
+            for table in tables where !aftermath.removes(table.name) {
+                guard selection.names.contains(table.name) || !aftermath.harms(of: table.name).isEmpty else { continue }
+                followed[table.name] = LaterChanges.Table(table, lost: aftermath.droppedColumns(of: table.shape))
+            }
+            return followed
+        }
+        func read(_ followed: [TableName: LaterChanges.Table]) async -> Aftermath {
+            await replayed.unread.reading(replayed.log, after: replayed.point, following: followed, incident: request.before)
+        }
+        let guessed = followed(after: replayed.expected)
+        var aftermath = await read(guessed)
+        let needed = followed(after: aftermath)
+        if needed.contains(where: { guessed[$0.key] == nil || guessed[$0.key]?.rows?.key != $0.value.rows?.key }) {
+            aftermath = await read(needed)
+        }
+        return (aftermath, aftermath.changes.filter { needed[$0.key] != nil })
     }
 
     private func makeRecoveryScript(

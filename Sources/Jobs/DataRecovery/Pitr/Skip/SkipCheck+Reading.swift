@@ -17,7 +17,8 @@ extension SkipCheck {
             guard let first = entry.ranges.first.flatMap({ GTID(tsid: entry.tsid, number: $0.lowerBound) }) else { continue }
             excluded = excluded.intersection(try await client.locate(.gtid(first)).decoded().transactionsBefore())
         }
-        var check = SkipCheck(plan) { table throws(ToolError) in try TableKeys(of: table, on: mysql) }
+        let keys = Dictionary(grouping: try ServerForeignKey.all(in: mysql)) { plan.server.folded($0.parent) }
+        var check = SkipCheck(plan) { table throws(ToolError) in try TableKeys(of: table, referencedBy: keys[table] ?? [], on: mysql) }
         try scan.read(after: excluded.subtracting(readable).union(purged), before: plan.bound, into: &check)
         return try check.result()
     }

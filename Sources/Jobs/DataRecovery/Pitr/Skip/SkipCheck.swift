@@ -8,7 +8,7 @@ import MySQLClient
 /// price 0. A later statement is harmless, because the server executes it with its own rows.
 ///
 /// The scan must have the skipped transactions, and all that follow them or the backup.
-struct SkipCheck: LogVisitor {
+struct SkipCheck: LogVisitor, NameFolding {
     /// A transaction that depends on a skipped one.
     struct Conflict {
         let gtid: GTID
@@ -232,7 +232,7 @@ struct SkipCheck: LogVisitor {
     }
 
     private func name(of map: TableMapEvent) -> TableName { folded(TableName(database: map.database, table: map.table)) }
-    private func folded(_ name: TableName) -> TableName { plan.server.ignoresLetterCase ? name.lowercased : name }
+    var ignoresLetterCase: Bool { plan.server.ignoresLetterCase }
 }
 
 extension GTIDSet {

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 
 /// What the log does to the selected tables after the recovery point. That decides how each one gets back into production.
@@ -14,6 +15,10 @@ struct Aftermath: LogVisitor {
     /// The last statement of that series.
     private var latest: ScannedStatement?
     private var created: Set<TableName> = []
+    /// The changes of the tables that were followed; nil if their rows could not be read.
+    private var later: LaterChanges?
+    /// Why the log after the recovery point could not be read. Only an ``add(_:)``ed accident is known then.
+    private(set) var failure: ToolError?
 
     /// - Parameters:
     ///   - next: the first transaction after the recovery point.
@@ -23,6 +28,29 @@ struct Aftermath: LogVisitor {
         tracker = HarmTracker(ignoresLetterCase: ignoresLetterCase)
     }
 
+    /// Reads the log from the recovery point to its end, into a copy of this empty value. A gap in an archive may hide that part of the
+    /// log. The restored tables are right without it, so an error is only recorded.
+    ///
+    /// - Parameters:
+    ///   - tables: these are followed in the same pass: see ``changes``.
+    ///   - incident: see ``LaterChanges``.
+    func reading(
+        _ log: RestoreLog, after point: RestoreLog.RecoveryPoint, following tables: [TableName: LaterChanges.Table], incident: GTID?
+    ) async -> Aftermath {
+        var aftermath = self
+        aftermath.later = LaterChanges(of: tables, ignoresLetterCase: log.ignoresLetterCase, incident: incident)
+        do throws(ToolError) {
+            aftermath = try log.scan(after: point.goal, to: try await log.recoveryPoint(at: .end), with: aftermath)
+        } catch {
+            (aftermath.later, aftermath.failure) = (nil, error)
+        }
+        if let accident = point.accident { aftermath.add(accident) }
+        return aftermath
+    }
+
+    /// What the log does to the tables that were followed; empty if that is not known.
+    var changes: [TableName: LaterChanges.Table] { later?.tables ?? [:] }
+
     /// The harms of a table, in the order of the log.
     func harms(of table: TableName) -> [Harm] {
         ((harms[table] ?? []) + (harms[TableName(database: table.database, table: "")] ?? [])).sorted { $0.place < $1.place }
@@ -31,7 +59,7 @@ struct Aftermath: LogVisitor {
     func hasDropped(_ database: String) -> Bool { harms[TableName(database: database, table: "")] != nil }
 
     /// Whether the incident has dropped a selected table, or has given its name to another one.
-    var removesTables: Bool { harms.keys.contains(where: removes) }
+    func removesTables(of selection: TableSelection) -> Bool { harms.keys.contains { selection.contains($0) && removes($0) } }
 
     /// Whether the incident has done so with this table.
     func removes(_ table: TableName) -> Bool { harms(of: table).contains { $0.kind == .dropped || $0.kind == .swapped } }
@@ -57,7 +85,14 @@ struct Aftermath: LogVisitor {
 
     func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64) {}
 
+    func needsEvent(_ type: EventType, of gtid: GTID) -> Bool { later?.needsEvent(type, of: gtid) == true }
+
+    mutating func take(event: RawSpan, _ type: EventType, _ checksum: ChecksumAlgorithm, of gtid: GTID) {
+        do { try later?.take(event: event, type, checksum, of: gtid) } catch { later = nil }
+    }
+
     mutating func take(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64) {
+        if later?.tables.isEmpty == false { later?.take(query, of: gtid, at: microseconds) }
         guard let effects = TableStatement(query, isMariaDB: false)?.effects else { return }
         for case .creates(let name) in effects where selection.contains(tracker.folded(name)) { created.insert(tracker.folded(name)) }
         let statement = ScannedStatement(query, of: gtid, at: microseconds)
@@ -68,11 +103,14 @@ struct Aftermath: LogVisitor {
         }
         if gtid == next { latest = statement }
         for harm in found {
-            let isSelected = selection.contains(harm.table) && (!HarmTracker.isOfTool(harm.table) || selection.names.contains(harm.table))
-            let isFirst = isSelected && harms.isEmpty && time.map { microseconds <= $0 + Self.maxDelayMicroseconds } == true
+            let counts = !HarmTracker.isOfTool(harm.table) || selection.names.contains(harm.table)
+            let isFirst =
+                counts && selection.contains(harm.table) && time.map { microseconds <= $0 + Self.maxDelayMicroseconds } == true
+                && !harms.keys.contains(where: selection.contains)
             guard isFirst || latest.map({ harm.statement.continues($0, byTime: true) }) == true else { continue }
             latest = harm.statement
-            if isSelected { harms[harm.table, default: []].append(harm) }
+            // Other tables are kept, too, because a cascade may add them to the selection.
+            if counts { harms[harm.table, default: []].append(harm) }
         }
     }
 }

@@ -30,19 +30,17 @@ struct Harm: Hashable {
 }
 
 /// Finds the harms in the statements of the log. It follows the tables of online schema changes.
-struct HarmTracker {
+struct HarmTracker: NameFolding {
     /// The tables that were renamed and have not got their names back, each with its present name.
     private(set) var moved: [TableName: (to: TableName, statement: ScannedStatement, place: Int)] = [:]
     /// The names whose tables were dropped or renamed, and that no table has now.
     private(set) var free: Set<TableName> = []
-    private let ignoresLetterCase: Bool
+    let ignoresLetterCase: Bool
     /// The columns that were dropped from the tables of tools.
     private var shadows: [TableName: [String]] = [:]
     private var count = 0
 
     init(ignoresLetterCase: Bool) { self.ignoresLetterCase = ignoresLetterCase }
-
-    func folded(_ name: TableName) -> TableName { ignoresLetterCase ? name.lowercased : name }
 
     /// Whether a tool for online schema changes gives such a name to a new table, or to the old one.
     static func isOfTool(_ name: TableName) -> Bool { ShadowName.isOfTool(name.table) || name.table.contains(/^_.*_(old|del)$|^lhma_/) }

@@ -3,7 +3,7 @@ import FoundationEssentials
 import Synchronization
 
 /// A dump that has files for each table, as those of mydumper and MySQL Shell. Only the files of the needed tables are read whole.
-struct FolderDump {
+struct FolderDump: NameFolding {
     /// A file with statements.
     struct Script {
         let name: String
@@ -23,8 +23,6 @@ struct FolderDump {
     var definitions: [Script] = []
     /// These come after the rows: triggers, routines, events and views.
     var objects: [Script] = []
-
-    func folded(_ name: TableName) -> TableName { ignoresLetterCase ? name.lowercased : name }
 
     func reader(of script: Script) throws(ToolError) -> SQLDumpReader {
         let reader = try SQLDumpReader(try PackedFile.open("\(path)/\(script.name)"), ignoresLetterCase: ignoresLetterCase)

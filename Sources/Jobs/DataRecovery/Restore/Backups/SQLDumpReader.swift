@@ -5,7 +5,7 @@ import Glibc
 /// Splits a file of a dump into comments and statements. Its memory is bounded, unless ``holdsLongStatements`` is set.
 ///
 /// Dumps end each statement at the end of a line, and escape the line ends in values. So no quotes have to be followed.
-final class SQLDumpReader {
+final class SQLDumpReader: NameFolding {
     enum Piece: Hashable {
         /// A line without its `--`.
         case comment(String)
@@ -45,7 +45,7 @@ final class SQLDumpReader {
     /// Whether a delimiter counts only as the last byte of its line. mydumper writes a space after those inside of routines.
     var keepsSpaces: Bool = false
     private var input: ByteInput
-    private let ignoresLetterCase: Bool
+    let ignoresLetterCase: Bool
     private var lineCount = 0
     private var delimiter = Array(";".utf8)
     /// The beginning of the last INSERT, up to and with the space after its table. A dump may have an INSERT for each row.
@@ -71,9 +71,6 @@ final class SQLDumpReader {
     func head(_ count: Int = 400) -> String { String(decoding: statement.unsafeBytes.prefix(count), as: UTF8.self) }
 
     func begins(with text: String) -> Bool { statement.unsafeBytes.starts(with: text.utf8) }
-
-    /// A name as the server compares it.
-    func folded(_ name: TableName) -> TableName { ignoresLetterCase ? name.lowercased : name }
 
     /// - Returns: nil at the end of the file.
     /// - Throws: `damaged` if the file ends inside a statement, or has an error message of its tool.

@@ -30,20 +30,22 @@ enum CascadeSearch {
         return reached
     }
 
+    /// The selected tables from which a DELETE cascades.
+    static func parents(in selection: TableSelection, by keys: [DeleteAction]) -> [TableName] {
+        selection.names.filter { !$0.table.isEmpty && reached(from: [$0], by: keys).count > 1 }
+    }
+
     /// The children that the restore must include. Those that the backup cannot give are left out, and reported with the script.
+    ///
+    /// - Parameter aftermath: has followed the ``parents(in:by:)``.
     static func children(
-        of replay: BackupReplay, _ contents: BackupContents, _ analysis: LogAnalysis, production: [ServerForeignKey],
-        after point: RestoreLog.RecoveryPoint, aftermath: () async -> Aftermath
-    ) async -> [TableName] {
-        let (selection, keys) = (replay.selection, actions(in: contents, analysis, production: production))
-        var parents = selection.names.filter { !$0.table.isEmpty && reached(from: [$0], by: keys).count > 1 }
-        guard !parents.isEmpty else { return [] }
+        of replay: BackupReplay, _ contents: BackupContents, _ analysis: LogAnalysis, by keys: [DeleteAction], _ aftermath: Aftermath
+    ) -> [TableName] {
+        let selection = replay.selection
         // A DROP or a TRUNCATE does not cascade.
-        let aftermath = await aftermath()
-        parents.removeAll { !aftermath.harms(of: $0).isEmpty }
-        let watched = Dictionary(parents.map { ($0, LaterChanges.Table(lineage: ColumnLineage([]))) }) { first, _ in first }
-        let changes = await replay.log.changes(of: watched, after: point, incident: nil)
-        parents.removeAll { changes[$0]?.hasDeletes == false }
+        let parents = parents(in: selection, by: keys).filter {
+            aftermath.harms(of: $0).isEmpty && aftermath.changes[$0]?.hasDeletes != false
+        }
         return reached(from: parents, by: keys).filter { child in
             // Of a dump in a pipe, only the selected databases were kept.
             let isKept = replay.path != "-" || selection.databases?.contains(child.database) == true

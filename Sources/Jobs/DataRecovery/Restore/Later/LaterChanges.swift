@@ -2,7 +2,7 @@ import BinlogInput
 import Common
 
 /// What the log does to the columns and the rows of some tables after the recovery point. The recovery script must keep these changes.
-struct LaterChanges: LogVisitor {
+struct LaterChanges: LogVisitor, NameFolding {
     /// The changes of one table.
     struct Table {
         var lineage: ColumnLineage
@@ -21,8 +21,14 @@ struct LaterChanges: LogVisitor {
         var isUpdatedByIncident: Bool = false
     }
 
+    /// The memory for the keys of all tables together. Beyond it, the largest ``RowHistory`` is given up.
+    static let maxBytes: Int = 256 << 20
+
     private(set) var tables: [TableName: Table]
-    private let ignoresLetterCase: Bool
+    private let maxBytes: Int
+    /// At least the sum of ``RowHistory/byteCount`` of all tables.
+    private var byteCount: Int = 0
+    let ignoresLetterCase: Bool
     /// The transaction that the user has named as the incident; nil for a time.
     private let incident: GTID?
     /// Its connection, if it has deleted rows of the tables. Otherwise it only marks a place in the log.
@@ -34,8 +40,8 @@ struct LaterChanges: LogVisitor {
     /// The last transaction that has mapped one of the tables.
     private var mapping: GTID?
 
-    init(of tables: [TableName: Table], ignoresLetterCase: Bool, incident: GTID?) {
-        (self.tables, self.ignoresLetterCase, self.incident) = (tables, ignoresLetterCase, incident)
+    init(of tables: [TableName: Table], ignoresLetterCase: Bool, incident: GTID?, maxBytes: Int = maxBytes) {
+        (self.tables, self.ignoresLetterCase, self.incident, self.maxBytes) = (tables, ignoresLetterCase, incident, maxBytes)
     }
 
     mutating func take(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64) {
@@ -78,7 +84,7 @@ struct LaterChanges: LogVisitor {
 
     func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64) {}
 
-    func needsEvent(_ type: EventType, of gtid: GTID) -> Bool { type == .tableMap || mapping == gtid }
+    func needsEvent(_ type: EventType, of gtid: GTID) -> Bool { type == .tableMap && !tables.isEmpty || mapping == gtid }
 
     mutating func take(event: RawSpan, _ type: EventType, _ checksum: ChecksumAlgorithm, of gtid: GTID) throws(CodecError) {
         guard type != .tableMap else {
@@ -89,13 +95,27 @@ struct LaterChanges: LogVisitor {
         guard let (head, plan) = try decoder.plan(for: event, checksum: checksum) else { return }
         var rows = try RowReader(event, event: head, plan: plan)
         try add(&rows)
+        if byteCount > maxBytes { limitMemory() }
+    }
+
+    private mutating func limitMemory() {
+        var sizes = tables.compactMapValues(\.rows?.byteCount).sorted { $0.value < $1.value }
+        byteCount = sizes.reduce(0) { $0 + $1.value }
+        while byteCount > maxBytes, let (name, size) = sizes.popLast() {
+            tables[name]?.rows = nil
+            byteCount -= size
+        }
     }
 
     private mutating func add(_ rows: inout RowReader) throws(CodecError) {
         let (map, action) = (rows.plan.table, rows.event.action)
         let name = folded(TableName(database: map.database, table: map.table))
         guard var table = tables.removeValue(forKey: name) else { return }
-        defer { tables[name] = table }
+        let formerBytes = table.rows?.byteCount ?? 0
+        defer {
+            byteCount += (table.rows?.byteCount ?? 0) - formerBytes
+            tables[name] = table
+        }
         if action == .delete { table.hasDeletes = true }
         if gtid == incident, action == .delete { deletingThread = thread }
         if gtid == incident, action == .update || action == .partialUpdate { table.isUpdatedByIncident = true }
@@ -120,8 +140,6 @@ struct LaterChanges: LogVisitor {
             tables[table]?.isEmptied = true
         }
     }
-
-    private func folded(_ name: TableName) -> TableName { ignoresLetterCase ? name.lowercased : name }
 }
 
 extension LaterChanges.Table {

@@ -4,8 +4,8 @@ import Common
 ///
 /// A key is the text of an SQL row, such as `(7,'a')`. Columns have the names that they had at the recovery point.
 struct RowHistory {
-    /// With more keys in memory, the history is given up.
-    static let maxKeys: Int = 2_000_000
+    /// What a key takes in a set besides its text: the slot, the free slots beside it, and the head of its storage.
+    private static let bytesPerKey: Int = 64
     /// A statement of the script lists at most so many keys.
     static let maxListedKeys: Int = 10_000
 
@@ -30,6 +30,8 @@ struct RowHistory {
     private(set) var written: [String: Set<String>] = [:]
     /// Those of them that were written several times. They may have the default again.
     private(set) var rewritten: [String: Set<String>] = [:]
+    /// An estimate of the memory that the keys took when they were added.
+    private(set) var byteCount: Int = 0
 
     init(key: [String], hasCascade: Bool = false, unsigned: Set<String> = []) {
         (self.key, self.hasCascade, self.unsigned) = (key, hasCascade, unsigned)
@@ -68,7 +70,7 @@ struct RowHistory {
     /// Adds the rows of an event.
     ///
     /// - Parameter isByOthers: whether another connection than that of the incident has sent it.
-    /// - Returns: false if the history cannot be continued, because an image lacks the key, or because of ``maxKeys``.
+    /// - Returns: false if the history cannot be continued, because an image lacks the key.
     mutating func add(_ rows: inout RowReader, of columns: [ColumnLineage.Column], isByOthers: Bool) throws(CodecError) -> Bool {
         let positions = key.compactMap { name in columns.firstIndex { $0.origin == name && $0.addedAs == nil } }
         guard positions.count == key.count else { return false }
@@ -104,12 +106,12 @@ struct RowHistory {
                 updatedColumns.insert(origin)
                 guard column.addedAs != nil, let text = texts[1] else { continue }
                 // A MINIMAL image does not show whether the value has changed, so the default may have been written on purpose.
-                if !written[origin, default: []].insert(text).inserted || before[position] == nil {
-                    rewritten[origin, default: []].insert(text)
+                if !Self.insert(text, into: &written[origin, default: []], &byteCount) || before[position] == nil {
+                    Self.insert(text, into: &rewritten[origin, default: []], &byteCount)
                 }
             }
         }
-        return written.values.reduce(vacated.count + reused.count) { $0 + $1.count } <= Self.maxKeys
+        return true
     }
 
     private func append(
@@ -125,10 +127,18 @@ struct RowHistory {
 
     private mutating func record(from old: String?, to new: String?, isDelete: Bool, isByOthers: Bool) {
         guard old != new else { return }
-        if let old, vacated.insert(old).inserted, !reused.contains(old) {
-            if !isDelete { moved.insert(old) }
-            if isByOthers { deletedByOthers.insert(old) }
+        if let old, Self.insert(old, into: &vacated, &byteCount), !reused.contains(old) {
+            if !isDelete { Self.insert(old, into: &moved, &byteCount) }
+            if isByOthers { Self.insert(old, into: &deletedByOthers, &byteCount) }
         }
-        if let new, hasCascade || vacated.contains(new) { reused.insert(new) }
+        if let new, hasCascade || vacated.contains(new) { Self.insert(new, into: &reused, &byteCount) }
+    }
+
+    /// - Returns: whether the key is new.
+    @discardableResult
+    private static func insert(_ key: String, into keys: inout Set<String>, _ byteCount: inout Int) -> Bool {
+        guard keys.insert(key).inserted else { return false }
+        byteCount += bytesPerKey + key.utf8.count
+        return true
     }
 }

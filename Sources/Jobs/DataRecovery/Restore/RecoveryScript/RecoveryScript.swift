@@ -35,10 +35,9 @@ struct RecoveryScript {
         }
         guard !script.isEmpty else { return [] }
         let addsKeys = script.contains { $0.hasPrefix("ALTER TABLE") && $0.contains(" FOREIGN KEY (") }
-        let checks = script.contains { $0.hasPrefix("SET \(ScriptGuard.variable)") }
         return ["SET NAMES utf8mb4", Self.settings] + (addsKeys ? [Self.anyKeys] : [])
             + ScriptGuard.before(repairs.flatMap(\.repair.guards))
-            + probes(copy) + script + (checks ? [ScriptGuard.stopping] : [])
+            + probes(copy) + script + ScriptGuard.ending
     }
 
     /// Triggers that are dropped must come back. These statements fail first if the copies are gone, or if the user may not create them.

@@ -1,3 +1,4 @@
+import BinlogInput
 import Common
 import MySQLClient
 
@@ -5,9 +6,10 @@ import MySQLClient
 struct ScriptGuard {
     /// Has the reason, or NULL.
     static let variable: String = "@kingbus_stop"
-    /// Outside of a stored program, MySQL has no statement that raises an error on a condition. It does print a value that a variable
-    /// cannot take.
-    static let stopping: String = "SET sql_safe_updates = IFNULL(\(variable), 'OFF')"
+    /// The ``ScriptStop`` with that reason.
+    private static let stopping: String = String(decoding: ScriptStop.head, as: UTF8.self) + "\(variable) IS NULL, 'OFF', \(variable))"
+    /// The script's last statements. They give a client that has gone on after an error its session back, and repeat the reason.
+    static let ending: [String] = ["/*!50720 SET transaction_read_only = DEFAULT */", stopping]
 
     let condition: String
     /// MySQL prints only 200 characters of it.
@@ -19,11 +21,10 @@ struct ScriptGuard {
     }
 
     /// The statements that stop the script before it changes anything. A client that goes on after an error, as it does with pasted text,
-    /// can then no longer write.
+    /// cannot write until ``ending``. A client that stops at the error keeps its session as it was.
     static func before(_ guards: [ScriptGuard]) -> [String] {
-        ["SET \(variable) = NULL"] + guards.map(\.recording) + [
-            "/*!50720 SET transaction_read_only = \(variable) IS NOT NULL */", stopping,
-        ]
+        let writable = "/*!50720 SET transaction_read_only = \(variable) IS NOT NULL */"
+        return ["SET \(variable) = NULL"] + guards.map(\.recording) + [stopping, writable]
     }
 
     /// Stops if a table has got a name that the script needs.

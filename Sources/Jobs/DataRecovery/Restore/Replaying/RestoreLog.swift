@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Job
 import MySQLClient
+import Terminal
 
 /// A statement of the log that the private server has refused.
 struct SkippedStatement: Codable, Hashable {
@@ -109,18 +110,25 @@ struct RestoreLog {
         }
     }
 
-    /// What the log does to some tables from a recovery point to its end. Empty if a gap in an archive hides a part of that.
+    /// Reads the transactions between two recovery points, unless they are too large.
     ///
-    /// - Parameter incident: see ``LaterChanges``.
-    func changes(of tables: [TableName: LaterChanges.Table], after point: RecoveryPoint, incident: GTID?) async
-        -> [TableName: LaterChanges.Table]
-    {
-        guard !tables.isEmpty, let end = try? await recoveryPoint(at: .end) else { return [:] }
-        let empty = LaterChanges(of: tables, ignoresLetterCase: ignoresLetterCase, incident: incident)
-        let changes = try? scan(end.goal.subtracting(point.goal), with: empty) { scan, fresh throws(ToolError) in
-            try scan.read(after: point.goal, before: nil, into: &fresh)
+    /// - Parameter meter: counts the bytes.
+    /// - Returns: also the number of bytes; nil if they are more than `maxBytes`.
+    func scan<Visitor: LogVisitor>(
+        from start: RecoveryPoint, to end: RecoveryPoint, maxBytes: UInt64, meter: ProgressMeter?, with visitor: Visitor
+    ) throws(ToolError) -> (visitor: Visitor, byteCount: UInt64)? {
+        let wanted = end.goal.subtracting(start.goal)
+        var byteCount: UInt64 = 0
+        let found = try scan(wanted, with: visitor) { scan, fresh throws(ToolError) in
+            byteCount = 0
+            let seen = try scan.read(after: start.goal, before: end.next, maxBytes: maxBytes, into: &fresh) { count in
+                byteCount += UInt64(count)
+                meter?.add(count)
+            }
+            // Another node would send the same.
+            return byteCount > maxBytes ? wanted : seen
         }
-        return changes?.tables ?? [:]
+        return byteCount > maxBytes ? nil : (found, byteCount)
     }
 
     /// Tries one node after another, each with a fresh visitor.

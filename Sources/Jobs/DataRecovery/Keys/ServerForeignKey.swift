@@ -9,6 +9,7 @@ struct ServerForeignKey: Hashable {
     /// Whether a change of the parent deletes or changes rows of the child.
     let cascades: Bool
     let onDelete: ForeignKey.Action
+    var onUpdate: ForeignKey.Action = .restrict
     /// Its definition, if that was read.
     var clause: String?
 
@@ -21,7 +22,7 @@ struct ServerForeignKey: Hashable {
             ServerForeignKey(
                 name: row[0], child: TableName(database: row[1], table: row[2]), parent: TableName(database: row[3], table: row[4]),
                 cascades: row[5...].contains { $0 == "CASCADE" || $0.hasPrefix("SET") },
-                onDelete: ForeignKey.Action(rawValue: row[6]) ?? .restrict)
+                onDelete: ForeignKey.Action(rawValue: row[6]) ?? .restrict, onUpdate: ForeignKey.Action(rawValue: row[5]) ?? .restrict)
         }
     }
 }

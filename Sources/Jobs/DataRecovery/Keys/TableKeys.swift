@@ -23,7 +23,9 @@ struct TableKeys {
 
 extension TableKeys {
     /// Queries the server.
-    init(of table: TableName, on mysql: MySQLSession) throws(ToolError) {
+    ///
+    /// - Parameter keys: the foreign keys that refer to the table.
+    init(of table: TableName, referencedBy keys: [ServerForeignKey], on mysql: MySQLSession) throws(ToolError) {
         func columns(of table: TableName) throws(ToolError) -> [[String]] {
             try mysql.rows(
                 "SELECT LOWER(column_name), column_key FROM information_schema.columns WHERE table_schema = \(SQLText.quoted(table.database))"
@@ -31,21 +33,16 @@ extension TableKeys {
         }
         let own = try columns(of: table)
         self.init(columns: own.map { $0[0] }, primaryKey: own.indices.filter { own[$0][1] == "PRI" })
-        let parts = try mysql.rows(
-            """
-            SELECT k.table_schema, k.table_name, k.constraint_name, r.delete_rule, r.update_rule, LOWER(k.column_name), \
-            LOWER(k.referenced_column_name) FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r \
-            ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name \
-            WHERE k.referenced_table_schema = \(SQLText.quoted(table.database)) AND k.referenced_table_name = \(SQLText.quoted(table.table))
-            """)
-        for (key, parts) in Dictionary(grouping: parts, by: { Array($0.prefix(5)) }) {
-            let child = TableName(database: key[0], table: key[1])
-            let names = try columns(of: child).map { $0[0] }
+        for key in keys {
+            let names = try columns(of: key.child).map { $0[0] }
+            let parts = try mysql.rows(
+                "SELECT LOWER(column_name), LOWER(referenced_column_name) FROM information_schema.key_column_usage"
+                    + " WHERE table_schema = \(SQLText.quoted(key.child.database)) AND table_name = \(SQLText.quoted(key.child.table))"
+                    + " AND constraint_name = \(SQLText.quoted(key.name)) AND referenced_column_name IS NOT NULL ORDER BY ordinal_position")
             children.append(
                 Child(
-                    table: child, columns: parts.compactMap { names.firstIndex(of: $0[5]) },
-                    parentColumns: parts.compactMap { self.columns.firstIndex(of: $0[6]) },
-                    onDelete: ForeignKey.Action(rawValue: key[3]) ?? .restrict, onUpdate: ForeignKey.Action(rawValue: key[4]) ?? .restrict))
+                    table: key.child, columns: parts.compactMap { names.firstIndex(of: $0[0]) },
+                    parentColumns: parts.compactMap { self.columns.firstIndex(of: $0[1]) }, onDelete: key.onDelete, onUpdate: key.onUpdate))
         }
     }
 }
