@@ -154,6 +154,7 @@ extension IntegrationTests {
                 USE shop; CREATE TABLE carts (id INT PRIMARY KEY, name CHAR(9)); INSERT INTO carts VALUES (1, 'old'), (2, 'old');
                 CREATE TABLE banks (id INT PRIMARY KEY, name CHAR(9), iban TEXT); INSERT INTO banks VALUES (1, 'ann', 'A');
                 SET sql_log_bin = 0; CREATE USER blind@'127.0.0.1'; GRANT INSERT, UPDATE, TRIGGER ON shop.* TO blind@'127.0.0.1';
+                GRANT SELECT (name) ON carts TO blind@'127.0.0.1'; GRANT SELECT (name) ON banks TO blind@'127.0.0.1';
                 GRANT ALL ON `shop\\_restored%`.* TO blind@'127.0.0.1'
                 """)
             let dump = try await shop.dump()
