@@ -9,13 +9,13 @@ import Testing
 
 /// Values with two possible meanings, which are not printed as if they had only one.
 @Suite struct SecondReadingTests {
-    private func inspect(_ file: ScriptedFile, _ options: PrintOptions) throws -> (lines: [String], told: [String]) {
+    private func inspect(_ file: ScriptedFile, _ options: PrintOptions, fails: Bool = false) throws -> (lines: [String], told: [String]) {
         let told = Mutex<[String]>([])
         var options = InspectOptions(print: options)
         options.print.notices = WarnOnce { line in told.withLock { $0.append(line) } }
         let folder = try TemporaryFolder()
         let shown = try Inspected([try folder.write(file.bytes)], options)
-        #expect(shown.error == nil)
+        #expect(shown.error?.code == (fails ? .failure : nil))
         return (shown.lines, told.withLock { $0 })
     }
 
@@ -53,7 +53,7 @@ import Testing
         arguments: [("@1=200", 1), ("@1=-56", 1), ("@1!=200", 1), ("@1 IN (200, 3)", 1), ("@1<300", 2), ("@1>100", 0), ("@1<0", 0)])
     func conditions(text: String, count: Int) throws {
         let rows = RowFilter(conditions: [try RowCondition(parsing: text)])
-        let lines = try inspect(numbers(), PrintOptions(rows: rows)).lines.filter { $0.contains(" + ") }
+        let lines = try inspect(numbers(), PrintOptions(rows: rows), fails: count == 0).lines.filter { $0.contains(" + ") }
         #expect(lines.count == count)
         #expect(rows.sightings.hasIncompleteRows == (count == 0))
     }

@@ -543,7 +543,7 @@ struct Printer: ~Copyable {
 
     /// Whether `--where` selects the row. Each format asks this before it prints a row, so the row's masks are set here.
     mutating func isMatch(_ rows: borrowing RowReader, _ table: TablePrinting) -> Bool {
-        if !table.redacted.isEmpty { table.hidden = derivedValues.hiddenColumns(in: rows, masked: table.redacted, key: table.key) }
+        if !table.redacted.isEmpty { table.hidden = derivedValues.hiddenColumns(in: rows, of: table) }
         guard hasConditions else { return table.isWanted }
         guard let condition = table.condition else { return false }
         return followsRows && !condition.comparedColumns.isEmpty ? follows(rows, table, condition) : matcher.matches(rows, condition)

@@ -18,10 +18,11 @@ struct ScriptedLog {
     /// Adds a transaction that inserts a row of up to seven columns.
     ///
     /// - Parameters:
+    ///   - row: nil for a column that the image lacks.
     ///   - isNamed: whether the binlog has the names of the columns.
     ///   - statement: the text of a ROWS_QUERY event.
     mutating func insert(
-        _ row: KeyValuePairs<String, String>, into table: String = "t", of database: String = "d", isNamed: Bool = true,
+        _ row: KeyValuePairs<String, String?>, into table: String = "t", of database: String = "d", isNamed: Bool = true,
         statement: String? = nil, begins: Bool = true, commits: Bool = true
     ) {
         if begins { query("BEGIN", in: database) }
@@ -37,8 +38,8 @@ struct ScriptedLog {
             tableID, database, table, types: row.map { _ in ColumnType.blob.rawValue }, metadata: row.map { _ in 4 }, optional: optional)
         var body: [UInt8] = []
         body.append(tableID, byteCount: 6)
-        body += [1, 0, 2, 0, UInt8(row.count), UInt8(1 << row.count - 1), 0]
-        for (_, value) in row {
+        body += [1, 0, 2, 0, UInt8(row.count), row.reversed().reduce(0) { $0 << 1 | ($1.value == nil ? 0 : 1) }, 0]
+        for case (_, let value?) in row {
             body.append(littleEndian: UInt32(value.utf8.count))
             body += value.utf8
         }

@@ -119,8 +119,12 @@ import Testing
         var log = ScriptedLog()
         log.insert(["name": "visible", "iban": "de12 secret é", "upper": "DE12SECRETÉ", "tail": "SECRET", "label": "to: De12 SECRET É!"])
         log.insert(["name": "unrelated", "iban": "de1", "upper": "code12", "tail": "SECONDS", "label": ""])
+        log.insert(["name": "minimal", "iban": nil, "upper": nil, "tail": nil, "label": "to: SECRET"])
+        log.insert(["name": "zeros", "iban": "de120050", "upper": "", "tail": "0050", "label": ""])
         for format in Self.formats + [["--history", "d.t"]] {
-            expect(try await log.inspect(["--redact", "iban"] + format, isPiped: isPiped), has: ["visible", "code12", "SECONDS"])
+            let result = try await log.inspect(["--redact", "iban"] + format, isPiped: isPiped)
+            expect(result, has: ["visible", "code12", "SECONDS", "minimal"])
+            #expect(!result.text.contains(/['"]0050/), "\(result.text)")
         }
     }
 
