@@ -99,6 +99,15 @@ import Testing
         #expect(try result(options, [file(1)]) == "1")
     }
 
+    @Test func `both names of a renamed table are accepted`() throws {
+        var script = BinlogScript.oneInsert
+        script.gtid()
+        script.query("RENAME TABLE a TO b")
+        let inputs = [try folder.write(script.bytes, "binlog.000001")]
+        #expect(try result("--table shop.a,shop.b --type insert", inputs) == "1")
+        #expect(try result("--table shop.a,shop.c --type insert", inputs).contains("'shop.c' matches no table"))
+    }
+
     @Test(arguments: ["", "--since @00:01", "--until @00:59"])
     func `a rewind refuses no gap`(options: String) throws {
         #expect(try Int(result(options, [file(2), file(4)], mode: .rewind(.selectedTransactions))) != nil)

@@ -88,6 +88,7 @@ extension UndoEngine {
             }
             try preflight.readLater()
             try preflight.end()
+            rows.sightings.take(existing: (schema?.definitions ?? preflight.planner.definitions).namedTables, of: rows)
             try preflight.checkGaps(refusing: checksInputs && !mode.isRewind)
             if checksInputs { try preflight.checkIsFound() }
             try checkNames(undone: preflight.planner.undone)

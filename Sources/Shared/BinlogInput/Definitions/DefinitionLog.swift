@@ -13,6 +13,8 @@ package struct DefinitionLog: Sendable {
     package private(set) var renames: TableRenames?
     /// ``TableStatement/renamedColumns`` of all statements.
     package private(set) var renamedColumns: Set<Set<String>> = []
+    /// ``TableStatement/tables`` of all statements.
+    package private(set) var namedTables: Set<TableName> = []
     /// The names that tables have lost by a RENAME, each with the place just before the first such statement.
     private(set) var renamedTables: [TableName: UInt64] = [:]
     /// The new names of databases.
@@ -109,6 +111,7 @@ package struct DefinitionLog: Sendable {
     /// - Parameter statement: has the new names of databases.
     mutating func take(_ statement: TableStatement, at offset: UInt64, gtid: String?) {
         renamedColumns.formUnion(statement.renamedColumns)
+        namedTables.formUnion(statement.tables.map { TableName(database: $0.database, table: $0.table) })
         for case .renames(let name, _) in statement.effects where renamedTables[name] == nil {
             renamedTables[name] = order(at: max(offset, 1) - 1)
         }
