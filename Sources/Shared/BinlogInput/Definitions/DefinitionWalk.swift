@@ -39,6 +39,8 @@ package struct DefinitionWalk {
     private let meter: ProgressMeter?
     /// The normal names of the files that were read.
     private var done: Set<String> = []
+    /// The inputs that were read from copies, by the paths of these copies.
+    private var originals: [String: String] = [:]
     /// The name of the next file, from the ROTATE event at the end of the last file; nil if there is no such event.
     private var nextFile: String?
     /// The GTID event of the current transaction.
@@ -86,6 +88,17 @@ package struct DefinitionWalk {
         return (walk.log, walk.gap)
     }
 
+    /// The files that continue an input in its directory, as far as none is missing.
+    ///
+    /// - Parameter input: The next input; nil for the end of the log.
+    /// - Returns: Nil if they do not lead to the next input.
+    package static func files(after path: String, before input: String?) -> [String]? {
+        let segments = SegmentBounds.segments(behind: path)?.files.map(\.path)
+        let later = segments ?? Array(sequence(first: path) { next(after: $0).flatMap(InputName.existing) }.dropFirst())
+        guard let end = input.map(InputName.normal) else { return later }
+        return later.firstIndex { InputName.normal($0) == end }.map { Array(later[..<$0]) }
+    }
+
     init(log: DefinitionLog, maxLaterBytes: UInt64, reach: LogReach? = nil, meter: ProgressMeter?) {
         self.reach = reach
         self.log = log
@@ -129,7 +142,8 @@ package struct DefinitionWalk {
     mutating func readLater(from server: BinlogServer, executed: GTIDSet?, upTo time: UInt32, maxBytes: UInt64) throws(ToolError) {
         guard let reached = exchange(&reach, with: nil), let (last, end) = reached.last else { return }
         defer { reach = reached }
-        let stranger = ToolError(.failure, file: server.address, "it does not continue \(end.path)")
+        let lastPath = originals[end.path] ?? end.path
+        let stranger = ToolError(.failure, file: server.address, "it does not continue \(lastPath)")
         let start: DumpRequest.Start
         var left = UInt64.max
         if let executed, let gtid = last.gtid {
@@ -139,7 +153,7 @@ package struct DefinitionWalk {
             left = UInt64(executed.subtracting(reached.gtids).count)
         } else {
             guard end.header.endPosition > end.header.eventLength, !reached.skipsMariaDB else { throw stranger }
-            let name = InputName.withoutEnding(end.path).split(separator: "/").last ?? ""
+            let name = InputName.withoutEnding(lastPath).split(separator: "/").last ?? ""
             start = .file(String(name), position: UInt64(end.header.endPosition - end.header.eventLength))
         }
         var (isAfter, isNewer) = (left != .max, false)
@@ -284,6 +298,7 @@ package struct DefinitionWalk {
     ) {
         guard done.insert(InputName.normal(path)).inserted else { return }
         log.begin(path)
+        if let copy { originals[copy] = path }
         if reach != nil, let base = SegmentBase(of: copy ?? path) { reach?.take(previous: base.executed) }
         nextFile = nil
         do throws(ToolError) { try read(ByteInput(path: copy ?? path, expands: true), within: bounds, timeIndex) } catch {

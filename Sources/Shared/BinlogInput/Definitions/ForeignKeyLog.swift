@@ -50,19 +50,19 @@ package struct ForeignKeyLog: Sendable {
 
     /// The keys that referred to the table with this name at some time of a period.
     package func keys(to parent: TableName, during period: ClosedRange<UInt64>) -> [Key] {
-        (byParent[parent.key] ?? []).filter {
+        (byParent[parent.lowercased] ?? []).filter {
             $0.since <= period.upperBound && min($0.until, keys[$0.index].dropped ?? .max) >= period.lowerBound
         }.map { keys[$0.index] }
     }
 
     /// Whether ``keys(to:during:)`` has all keys, because the log has created the table.
     package func knowsKeys(to parent: TableName, during period: ClosedRange<UInt64>) -> Bool {
-        !isFull && knownTimes[parent.key]?.contains { $0.contains(period.lowerBound) && $0.contains(period.upperBound) } == true
+        !isFull && knownTimes[parent.lowercased]?.contains { $0.contains(period.lowerBound) && $0.contains(period.upperBound) } == true
     }
 
     /// The last statement after a position that may have dropped a key to a table, without showing the key's actions.
     package func lostKey(to parent: TableName, after order: UInt64) -> Loss? {
-        [lostKeys[parent.key], lostKey].compactMap(\.self).first { $0.order > order }
+        [lostKeys[parent.lowercased], lostKey].compactMap(\.self).first { $0.order > order }
     }
 
     /// Whether a statement of the log has added a key of today's schema.
@@ -103,8 +103,8 @@ package struct ForeignKeyLog: Sendable {
         }
         for effect in effects {
             switch effect {
-            case .drops(let name): drop(name.key, at: order, loss: loss)
-            case .renames(let name, let newName): rename(name.key, to: newName, at: order)
+            case .drops(let name): drop(name.lowercased, at: order, loss: loss)
+            case .renames(let name, let newName): rename(name.lowercased, to: newName, at: order)
             case .creates, .alters, .empties: continue
             }
             isRelevant = true
@@ -118,22 +118,22 @@ package struct ForeignKeyLog: Sendable {
         for index in added.indices { added[index].parentDatabase = newName(added[index].parentDatabase) }
         if changes.isCreation {
             guard changes.mayExist else { return create(child, with: added, checksKeys: changes.checksForeignKeys, at: order) }
-            if byChild[child.key] == nil, !created.contains(child.key) { for key in added { add(key, of: child, at: 0) } }
+            if byChild[child.lowercased] == nil, !created.contains(child.lowercased) { for key in added { add(key, of: child, at: 0) } }
             return
         }
         for (name, isKey) in changes.dropped {
-            if let index = byChild[child.key]?.first(where: { keys[$0].dropped == nil && keys[$0].definition.name == name }) {
+            if let index = byChild[child.lowercased]?.first(where: { keys[$0].dropped == nil && keys[$0].definition.name == name }) {
                 keys[index].dropped = order
             } else if let index = added.firstIndex(where: { Self.isRebuilt(name, as: $0.name) }) {
                 add(added.remove(at: index), of: child, at: 0)
             } else if let key = added.first(where: { $0.name == name }) {
                 // This is how a key gets other actions.
-                lostKeys[key.parentName.key] = loss
-            } else if !created.contains(child.key), isKey || !isOtherConstraint(name, of: child, changes) {
+                lostKeys[key.parentName.lowercased] = loss
+            } else if !created.contains(child.lowercased), isKey || !isOtherConstraint(name, of: child, changes) {
                 lostKey = loss
             }
         }
-        if !changes.addedOthers.isEmpty { otherConstraints[child.key, default: []].formUnion(changes.addedOthers) }
+        if !changes.addedOthers.isEmpty { otherConstraints[child.lowercased, default: []].formUnion(changes.addedOthers) }
         for key in added { add(key, of: child, at: order) }
     }
 
@@ -144,27 +144,27 @@ package struct ForeignKeyLog: Sendable {
 
     /// Whether a name is that of a CHECK or UNIQUE constraint. MySQL names a CHECK constraint of `orders` `orders_chk_1`.
     private func isOtherConstraint(_ name: String, of table: TableName, _ changes: ConstraintChanges) -> Bool {
-        changes.addedOthers.contains(name) || otherConstraints[table.key]?.contains(name) == true
-            || name.hasPrefix("\(table.key.table)_chk_")
+        changes.addedOthers.contains(name) || otherConstraints[table.lowercased]?.contains(name) == true
+            || name.hasPrefix("\(table.lowercased.table)_chk_")
     }
 
     private mutating func create(_ table: TableName, with added: [ForeignKey], checksKeys: Bool, at order: UInt64) {
-        created.insert(table.key)
+        created.insert(table.lowercased)
         // A dump drops and creates a table without checks. The keys of other tables then refer to the new table.
-        if checksKeys { knownTimes[table.key, default: []].append(order...UInt64.max) }
+        if checksKeys { knownTimes[table.lowercased, default: []].append(order...UInt64.max) }
         var unnamedCount = 0
         for var key in added {
             if key.name.isEmpty, !key.columns.isEmpty {
                 unnamedCount += 1
-                key.name = "\(table.key.table)_ibfk_\(unnamedCount)"
+                key.name = "\(table.lowercased.table)_ibfk_\(unnamedCount)"
             }
             add(key, of: table, at: order)
         }
     }
 
     private mutating func add(_ key: ForeignKey, of child: TableName, at order: UInt64) {
-        byChild[child.key, default: []].append(keys.count)
-        byParent[key.parentName.key, default: []].append((keys.count, order, .max))
+        byChild[child.lowercased, default: []].append(keys.count)
+        byParent[key.parentName.lowercased, default: []].append((keys.count, order, .max))
         keys.append(Key(child: child, definition: key, added: order))
     }
 
@@ -181,14 +181,14 @@ package struct ForeignKeyLog: Sendable {
 
     /// The keys follow a renamed table, whether it is their child or their parent.
     private mutating func rename(_ name: TableName, to newName: TableName, at order: UInt64) {
-        if created.remove(name) != nil { created.insert(newName.key) }
-        otherConstraints[newName.key] = otherConstraints.removeValue(forKey: name)
-        byChild[newName.key] = byChild.removeValue(forKey: name)
-        for index in byChild[newName.key] ?? [] { keys[index].child = newName }
+        if created.remove(name) != nil { created.insert(newName.lowercased) }
+        otherConstraints[newName.lowercased] = otherConstraints.removeValue(forKey: name)
+        byChild[newName.lowercased] = byChild.removeValue(forKey: name)
+        for index in byChild[newName.lowercased] ?? [] { keys[index].child = newName }
         endKnownTime(of: name, at: order)
         for (place, use) in (byParent[name] ?? []).enumerated() where use.until == .max && keys[use.index].dropped == nil {
             byParent[name]?[place].until = order
-            byParent[newName.key, default: []].append((use.index, order, .max))
+            byParent[newName.lowercased, default: []].append((use.index, order, .max))
         }
     }
 
@@ -196,11 +196,6 @@ package struct ForeignKeyLog: Sendable {
         guard let last = knownTimes[table]?.popLast() else { return }
         knownTimes[table]?.append(last.lowerBound...max(last.lowerBound, min(last.upperBound, order)))
     }
-}
-
-extension TableName {
-    /// The name in lower case.
-    var key: TableName { TableName(database: database.lowercased(), table: table.lowercased()) }
 }
 
 extension ForeignKey {

@@ -15,10 +15,6 @@ package struct TableRenames: Sendable {
     private var ends: [TableName: [Step]] = [:]
     private var count = 0
 
-    private static func key(_ name: TableName) -> TableName {
-        TableName(database: name.database.lowercased(), table: name.table.lowercased())
-    }
-
     mutating func take(_ statement: TableStatement, at order: UInt64) {
         let effects = statement.effects
         // After an online schema change, the name still stands for the same rows.
@@ -26,11 +22,11 @@ package struct TableRenames: Sendable {
         for effect in effects {
             count += 1
             switch effect {
-            case .creates(let name): beginnings[Self.key(name), default: []].append(Step(order: order, number: count, other: nil))
-            case .drops(let name): ends[Self.key(name), default: []].append(Step(order: order, number: count, other: nil))
+            case .creates(let name): beginnings[name.lowercased, default: []].append(Step(order: order, number: count, other: nil))
+            case .drops(let name): ends[name.lowercased, default: []].append(Step(order: order, number: count, other: nil))
             case .renames(let name, let newName):
-                ends[Self.key(name), default: []].append(Step(order: order, number: count, other: newName))
-                beginnings[Self.key(newName), default: []].append(Step(order: order, number: count, other: name))
+                ends[name.lowercased, default: []].append(Step(order: order, number: count, other: newName))
+                beginnings[newName.lowercased, default: []].append(Step(order: order, number: count, other: name))
             case .empties, .alters: break
             }
         }
@@ -39,15 +35,15 @@ package struct TableRenames: Sendable {
     /// All names of the table that has a name just before a place of the log, from its first one to its last.
     package func names(of name: TableName, before order: UInt64) -> [TableName] {
         var names = [name]
-        var step = ends[Self.key(name)]?.first { $0.order >= order }
+        var step = ends[name.lowercased]?.first { $0.order >= order }
         while let found = step, let next = found.other {
             names.append(next)
-            step = ends[Self.key(next)]?.first { $0.number > found.number }
+            step = ends[next.lowercased]?.first { $0.number > found.number }
         }
-        step = beginnings[Self.key(name)]?.last { $0.order < order }
+        step = beginnings[name.lowercased]?.last { $0.order < order }
         while let found = step, let former = found.other {
             names.insert(former, at: 0)
-            step = beginnings[Self.key(former)]?.last { $0.number < found.number }
+            step = beginnings[former.lowercased]?.last { $0.number < found.number }
         }
         return names
     }

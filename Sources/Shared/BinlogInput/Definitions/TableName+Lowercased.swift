@@ -1,0 +1,6 @@
+import Common
+
+extension TableName {
+    /// The name in lower case, because some servers ignore letter case.
+    package var lowercased: TableName { TableName(database: database.lowercased(), table: table.lowercased()) }
+}
