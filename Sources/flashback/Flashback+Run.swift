@@ -5,6 +5,7 @@ import ClusterSetup
 import Common
 import Glibc
 import Job
+import MySQLWire
 import Terminal
 import Undo
 
@@ -94,6 +95,12 @@ extension Flashback {
         }
         notice("\(held.leader), the leader of term \(held.term), has committed \(held.gtidSet), up to Raft log entry \(held.index)")
         guard let upstream = held.upstream else { return (held.gtidSet, []) }
+        let servers = (inputs + [target.url].compactMap(\.self)).compactMap { try? MySQLURL(parsing: $0) }
+        guard !servers.contains(where: { HostPort(host: $0.host, port: $0.port).description == upstream }) else {
+            throw ToolError(
+                .usage, file: "--not-in", "the cluster still replicates from \(upstream), so it may soon receive the missing transactions",
+                hint: "run kingbus-ctl upstream stop first")
+        }
         let warning =
             "the cluster still replicates from \(upstream): if that server wrote the input, the cluster may soon receive the missing "
             + "transactions; run kingbus-ctl upstream stop first"

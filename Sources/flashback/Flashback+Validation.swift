@@ -48,6 +48,9 @@ extension Flashback {
         guard target.triggers != .fire || output == .sql else {
             throw ValidationError("binlog output cannot fire triggers; omit --triggers")
         }
+        guard !target.trustValues || mode.hasTarget || output == .binlog else {
+            throw ValidationError("--trust-values is only for --repair and binlog output")
+        }
         guard !useDefaults || output == .sql else { throw ValidationError("--use-defaults cannot be used with binlog output") }
         guard zone.writerTimeZone == nil || output == .sql else {
             throw ValidationError("--writer-time-zone cannot be used with binlog output; set time_zone in the session that applies it")

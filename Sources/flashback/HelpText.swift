@@ -55,7 +55,7 @@ enum HelpText {
 
         Before it writes, the SQL checks the server for triggers, cascading foreign keys and altered columns. It stops at the first row \
         whose replaced values were changed since, and rolls that transaction back. A binlog file fires no triggers, but cannot check \
-        anything: it is refused if the inputs contain a later change of the same rows.
+        anything: it is refused if the binlog contains a later change of the same rows, or if a later binlog file is missing.
 
         From a node's data directory, only committed transactions are undone. For XA transactions, --since and --until use the time of \
         the XA COMMIT; --gtid and --exclude-gtid accept the GTID of the XA COMMIT or of the XA PREPARE. An XA transaction cannot be \

@@ -33,7 +33,7 @@ struct TargetOptions: ParsableArguments {
     @Option(help: ArgumentHelp("With --repair: do not revert this column of UPDATEs. May be repeated.", valueName: "name"))
     var excludeColumn: [String] = []
 
-    @Flag(help: "With --repair: keep the parts of selected transactions that the filters exclude, even if related by a foreign key.")
+    @Flag(help: "Keep the parts of selected transactions that the filters exclude, even if related by a foreign key.")
     var excludeRest = false
 
     @Option(
@@ -80,7 +80,8 @@ struct TargetOptions: ParsableArguments {
     @Flag(
         help: ArgumentHelp(
             "With --repair: continue even if the server's binlog does not show the later history of the rows, and compare only their "
-                + "current values. For example after a TRUNCATE or another statement without row images, or on a copy of the server."))
+                + "current values. For example after a TRUNCATE or another statement without row images, or on a copy of the server. "
+                + "With binlog output: continue even if later binlog files are missing, or later statements have no row images."))
     var trustValues = false
 
     @Option(help: ArgumentHelp("With --rewind: the server to roll back.", valueName: "URL", visibility: .hidden))
@@ -168,11 +169,11 @@ struct TargetOptions: ParsableArguments {
             for: wholeRows ? "--repair without --whole-rows" : "--repair", mode == .repair,
             [
                 "--conflicts": conflicts != nil, "--part-rows": partRows != nil, "--replica": !replica.isEmpty,
-                "--trust-values": trustValues,
+                "--trust-values": trustValues && mode != nil,
                 "--column": !column.isEmpty, "--exclude-column": !excludeColumn.isEmpty,
                 "--triggers": triggers != nil && (mode != nil || triggers != .fire), "--on-conflict": onConflict != nil,
             ])
-        found += only(for: "--repair", repair != nil, ["--whole-rows": wholeRows, "--exclude-rest": excludeRest])
+        found += only(for: "--repair", repair != nil, ["--whole-rows": wholeRows, "--exclude-rest": excludeRest && mode != nil])
         found += only(for: "--verify", mode == .verifyUndone, ["--undone": undone])
         found += only(for: "--apply", apply != nil, ["--rewind": rewind])
         return found

@@ -414,19 +414,10 @@ import Testing
         #expect(try Self.result(script, schema: Self.definition, output: .binlog) == [])
     }
 
-    @Test("without a schema, SQL names the labels of an ENUM, and for a binlog there is a warning about them")
+    @Test("without a schema, SQL names the labels of an ENUM")
     func untoldLists() throws {
         let script = Self.script(.update(3), [])
         #expect(try Self.result(script) == ["UPDATE `shop`.`a` SET `state`='done' WHERE `id`<=>1 LIMIT 1;"])
-        func warnings(_ output: UndoEngine.Output, schema: String? = nil) throws -> [String] {
-            var undo = UndoEngine(output: output)
-            undo.schema = try schema.map { try Self.schema($0) }
-            let folder = try TemporaryFolder()
-            return try undo.examine([folder.write(script.bytes)]).verdict.warnings
-        }
-        let told = try warnings(.binlog)
-        #expect(told.count == 1 && told[0].contains("`shop`.`a` must still have the same lists of values"), "\(told)")
-        #expect(try warnings(.sql) == [] && warnings(.binlog, schema: Self.definition) == [])
     }
 
     @Test("an UPDATE keeps columns that would change by themselves and that the binlog does not hold")
@@ -516,8 +507,7 @@ import Testing
     func warnings() throws {
         func warnings(_ statements: [String]) throws -> [String] {
             let folder = try TemporaryFolder()
-            let warnings = try UndoEngine.rowsOnly.examine([folder.write(Self.script(.delete, statements).bytes)]).verdict.warnings
-            return warnings.filter { !$0.hasPrefix("a binlog stores ENUM and SET values as numbers") }
+            return try UndoEngine.rowsOnly.examine([folder.write(Self.script(.delete, statements).bytes)]).verdict.warnings
         }
         #expect(try warnings(["ALTER TABLE b DROP COLUMN price", "DROP TABLE c", "CREATE TABLE d (id INT)", "TRUNCATE TABLE b"]) == [])
         let told = try warnings(["TRUNCATE TABLE a"])

@@ -100,6 +100,8 @@ import Testing
         #expect(try Incident(referenced: .yes, type: .writeRows).outcome(.binlog) == .reversible)
         #expect(try Incident(referenced: .yes, type: .writeRows, hasLaterRows: true).outcome(.binlog) == .undecidable)
         #expect(try Incident(referenced: .no, type: .writeRows, hasLaterRows: true).outcome(.binlog) == .reversible)
+        let mariaDB = Incident(referenced: .no, type: .writeRows, version: "10.11.19-MariaDB-log", hasLaterRows: true)
+        #expect(try mariaDB.outcome(.binlog) == .undecidable && mariaDB.outcome(.binlog, schema: [Self.parent]) == .reversible)
         #expect(
             try Incident(referenced: .no, after: [Self.cascading], type: .writeRows, hasLaterRows: true).outcome(.binlog) == .irreversible)
     }
@@ -150,7 +152,11 @@ import Testing
         }
         #expect(
             try Incident(referenced: .yes, after: [statement], type: .updateRows, images: [[1, 2], [3, 2]]).outcome() == .irreversible)
-        #expect(try Incident(referenced: .yes, after: [statement], type: .updateRows, images: [[1, 2], [1, 3]]).outcome() == .reversible)
+        let other = Incident(referenced: .yes, after: [statement], type: .updateRows, images: [[1, 2], [1, 3]])
+        #expect(try other.outcome() == .undecidable && other.outcome(schema: [Self.parent]) == .reversible)
+        let unique = [Self.parent.replacing("v tinyint", with: "v tinyint, UNIQUE KEY (v)")]
+        #expect(try other.outcome(schema: unique) == .irreversible)
+        #expect(try other.examine(schema: unique) { $0.mode = .rewind(.selectedTransactions) }.verdict.outcome == .reversible)
         let ignored = try Incident(referenced: .yes, after: [statement]).examine { $0.ignoresCascades = true }.verdict
         #expect(ignored.outcome == .reversible && ignored.warnings.contains { $0.contains("dropped later") })
     }
@@ -182,6 +188,29 @@ import Testing
         }
         let swap = [Self.cascading.replacing("TABLE c", with: "TABLE new"), "RENAME TABLE c TO old, new TO c", "DROP TABLE old"]
         #expect(try Incident(referenced: .unknown, after: swap).outcome(schema: [Self.parent, Self.cascading]) == .irreversible)
+    }
+
+    @Test("the SQL looks for the key that has set the flag if a later file is missing", arguments: [false, true])
+    func missingFile(isClosed: Bool) throws {
+        var script = Incident(referenced: .yes).script
+        if isClosed { script.add(.rotate, [4, 0, 0, 0, 0, 0, 0, 0] + Array("binlog.000002".utf8)) }
+        let folder = try TemporaryFolder()
+        let plan = try UndoEngine(output: .sql).examine([folder.write(script.bytes)]).plan
+        #expect(plan.survey?.doubtfulParents.map(\.table) == (isClosed ? ["a"] : []))
+    }
+
+    @Test("binlog output needs a schema if MariaDB maps a table that is not selected at an UPDATE")
+    func mariaDBUpdate() throws {
+        var script = BinlogScript(serverVersion: "10.11.19-MariaDB-log")
+        script.begin()
+        script.table(1, "a", names: ["id"])
+        script.table(2, "c", names: ["id"])
+        script.rows(.updateRows, 1, flags: 0, [[1], [2]])
+        script.commit()
+        let folder = try TemporaryFolder()
+        var undo = UndoEngine(output: .binlog)
+        undo.rows.tables = [TablePattern("shop.a")]
+        #expect(try undo.examine([folder.write(script.bytes)]).verdict.outcome == .undecidable)
     }
 
     @Test("binlog output needs a schema if MariaDB maps a table twice, or one that is not selected", arguments: ["a", "c"])

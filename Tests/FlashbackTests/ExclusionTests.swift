@@ -94,7 +94,7 @@ import Testing
             CREATE TABLE items (o tinyint, CONSTRAINT fk FOREIGN KEY (o) REFERENCES orders (id));
             """
         func warnings(_ arguments: String...) throws -> [String] {
-            var undo = UndoEngine(output: .binlog)
+            var undo = UndoEngine.plainSQL
             undo.rows = try FilterOptions.parse(arguments).rows()
             let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(schema.utf8)), knowsForeignKeys: true)
             undo.schema = SchemaStore(database, of: "mysql://db", isLive: true, logLine: { _ in })

@@ -56,7 +56,7 @@ import Testing
     @Test(
         "binlog output is refused after a statement without row images for the same table",
         arguments: [
-            ("UPDATE a SET c=1", true), ("UPDATE b SET c=1", false), ("INSERT a SET c=1", false),
+            ("UPDATE a SET c=1", true), ("UPDATE mysql.b SET c=1", false), ("INSERT a SET c=1", false),
             ("INSERT a SET c=1 ON DUPLICATE KEY UPDATE c=2", true),
         ])
     func laterStatement(text: String, isRefused: Bool) throws {

@@ -302,6 +302,7 @@ import Testing
         script.gtid()
         script.query("INSERT b SET a=1")
         #expect(try Self.blockers(script, undo).isEmpty)
+        undo.trustsValues = true
         #expect(try Self.warnings(script, undo).map { $0.contains(": INSERT b SET a=1 (") } == [true])
     }
 

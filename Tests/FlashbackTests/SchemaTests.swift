@@ -167,7 +167,7 @@ import Testing
         #expect(reasons.map { $0.prefix { $0 != " " } } == ["an", "DDL:"] && reasons[0].contains("an UPDATE of a key of `shop`.`a`"))
     }
 
-    @Test("there is a warning if a kept change may have changed undone rows through foreign keys, also through other tables")
+    @Test("plain SQL has a warning if a kept change may have changed undone rows through foreign keys, also through other tables")
     func keptCascades() throws {
         func warnings(_ schema: String?, flags: UInt16 = 0, _ type: EventType = .deleteRows, origin: UInt32 = 1) throws -> [String] {
             var script = BinlogScript(serverVersion: "8.4.9")
@@ -180,7 +180,7 @@ import Testing
             script.table(1, "a", columns: 2)
             script.rows(type, 1, columnCount: 2, flags: flags, [[1, 2]])
             script.commit()
-            return try Self.verdict(script, schema, output: .binlog) { $0.rows.tables = [TablePattern("shop.c")] }.warnings
+            return try Self.verdict(script, schema) { ($0.rows.tables, $0.isPlain) = ([TablePattern("shop.c")], true) }.warnings
         }
         let told = "changes to `shop`.`a` that follow the selected changes to `shop`.`c` are not undone "
         #expect(try warnings(Self.cascading).map { $0.hasPrefix(told) } == [true])
@@ -237,13 +237,15 @@ import Testing
         #expect(VerdictText.text(verdict).split(separator: "\n").count == 901)
     }
 
-    @Test("a file may lack the children: there is a warning that changes by foreign keys are not known")
+    @Test("a file may lack the children: binlog output is refused, and plain SQL has a warning")
     func partialFile() throws {
         let delete = Self.parents("5.6.51", images: [[1, 2]], type: .deleteRows)
         let parent = "CREATE TABLE shop.a (id tinyint, v tinyint, PRIMARY KEY (id))"
         let verdict = try Self.verdict(delete, nil, output: .binlog) { $0.schema = try Self.store(parent, isLive: false) }
-        #expect(verdict.outcome == .reversible)
-        #expect(verdict.warnings.map { $0.contains("the --schema file may not contain all tables") } == [true])
+        let advice = "the --schema file may not contain all tables"
+        #expect(verdict.outcome == .undecidable && verdict.blockers.map { $0.reason.contains(advice) } == [true])
+        let plain = try Self.verdict(delete, nil) { ($0.schema, $0.isPlain) = (try Self.store(parent, isLive: false), true) }
+        #expect(plain.outcome == .reversible && plain.warnings.map { $0.contains(advice) } == [true])
         let whole = try Self.verdict(delete, nil) { $0.schema = try Self.store(Self.cascading, isLive: false) }
         #expect(whole.outcome == .irreversible)
     }

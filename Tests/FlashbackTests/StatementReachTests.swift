@@ -20,6 +20,8 @@ import Testing
 
     private static func verdict(_ path: String, _ arguments: [String], hasSchema: Bool = false) throws -> Verdict {
         var undo = UndoEngine(output: .binlog)
+        // The files name a next one.
+        undo.trustsValues = true
         undo.rows = try FilterOptions.parse(arguments).rows()
         if hasSchema {
             let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(schema.utf8)), knowsForeignKeys: true)

@@ -42,13 +42,15 @@ extension UndoJob {
         return RepairSelection(choice: choice, scope: scope, engine: narrowed, lastLines: lastLines)
     }
 
-    /// For `--whole-rows`, which offers no choices.
+    /// For `--whole-rows` and for output, which offer no choices.
     ///
     /// - Throws: `usage` if the filters select only a part of a transaction, unless the user has said that the rest stays.
-    func checkTransactionsAreWhole(in log: ExaminedLog, on server: Target) throws(ToolError) {
-        guard !repairSettings.excludesRest, log.undo.rows.cutsTransactions, !log.plan.takesRunBack else { return }
-        let walk = log.walk(log.undo.rows, ColumnChoice())
-        let choice = try Choice(nil, of: try Candidates(blocked: [], repaired: [], walk), walk)
+    func checkTransactionsAreWhole(in log: ExaminedLog, on server: Target?) throws(ToolError) {
+        guard !repairSettings.excludesRest, log.undo.rows.cutsTransactions, log.plan.maySplitTransactions, !log.plan.takesRunBack else {
+            return
+        }
+        // All transactions are chosen, so they need no list.
+        let choice = try Choice(nil, of: try Candidates(blocked: []) { _ in }, log.walk(log.undo.rows, ColumnChoice()))
         try RepairScope(choice, in: log, repairSettings, RepairCommandLine(arguments), on: server, dialogue).checkIsWhole()
     }
 

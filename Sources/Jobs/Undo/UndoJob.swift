@@ -113,6 +113,9 @@ package struct UndoJob {
         let (plan, verdict) = try undo.examine(inputs)
         // A statement that cannot be undone may be the only change of a table.
         if verdict.outcome == .reversible { try undo.checkSelection() }
+        if verdict.outcome == .reversible, server == nil, !undo.isPlain {
+            try checkTransactionsAreWhole(in: ExaminedLog(undo: undo, plan: plan, verdict: verdict), on: nil)
+        }
         logLine(verdict)
         if mode != .check, let advice = VerdictText.advice(verdict, isOfErrant: undo.mustBeTail) { logLine(.error, advice) }
         guard verdict.outcome == .reversible else { return Outcome(verdict.outcome) }

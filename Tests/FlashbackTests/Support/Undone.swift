@@ -4,9 +4,10 @@ import Common
 @testable import Undo
 
 extension UndoEngine {
-    /// Only row changes: statements in a file are ignored.
+    /// Only row changes: statements in a file are ignored, and so are later files.
     static var rowsOnly: UndoEngine {
         var undo = UndoEngine(output: .binlog)
+        undo.trustsValues = true
         undo.rows.changes = [.insert, .update, .delete]
         return undo
     }

@@ -82,7 +82,8 @@ private struct GuardBench {
         let copy = try await mistake()
         try await server.run("SET sql_log_bin=0; ALTER TABLE g.t ADD w INT DEFAULT 7 AFTER id;")
         #expect(try await apply([copy], 4).split(separator: "\n").last?.contains("kingbus-ctl restore") == true)
-        try await apply(["--old-schema", try oldSchema(), copy])
+        #expect(try await apply(["--old-schema", try oldSchema(), copy], 3).contains("add --use-defaults"))
+        try await apply(["--old-schema", try oldSchema(), "--use-defaults", copy])
         #expect(try await server.query("SELECT w FROM g.t") == [["7"]])
     }
 

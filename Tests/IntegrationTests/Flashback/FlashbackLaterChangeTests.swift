@@ -186,7 +186,7 @@ private struct LaterBench {
 
         let alone = folder.path("copy.000001")
         try FileManager.default.copyItem(atPath: file, toPath: alone)
-        #expect(try await flashback(["--check", "--output", "binlog", "--type", "delete", alone]).contains("the wrong columns"))
+        #expect(try await flashback(["--check", "--output", "binlog", "--type", "delete", alone], 3).contains("not among the inputs"))
 
         // The server has the later files of a copy.
         file = try await log(given: "DO 0", "\(creation); DELETE FROM t WHERE k = 1")

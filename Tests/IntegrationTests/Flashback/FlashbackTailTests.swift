@@ -21,6 +21,9 @@ extension IntegrationTests {
                 "CREATE DATABASE fb; CREATE TABLE fb.t (id INT PRIMARY KEY, n INT); INSERT INTO fb.t VALUES (1,1),(2,2),(3,3)")
             let held = try await primary.executedGTIDSet()
             try await replica.waitToApply(held)
+            let input = "mysql://root@127.0.0.1:\(primary.port)"
+            let early = try await Self.flashback(["--not-in", cluster.nodes.map(\.adminURL).joined(separator: ","), input])
+            #expect(early.status == .code(64) && early.errors.contains("upstream stop"), "\(early.errors)")
             try await cluster.control("upstream", "stop", "--yes")
             try await primary.execute(
                 "UPDATE fb.t SET n=n+10; DELETE FROM fb.t WHERE id=2; INSERT INTO fb.t VALUES (9,9); UPDATE fb.t SET id=4 WHERE id=9")
@@ -28,7 +31,6 @@ extension IntegrationTests {
 
             let admin = cluster.nodes.map(\.adminURL)
             let folder = try TemporaryFolder("tail")
-            let input = "mysql://root@127.0.0.1:\(primary.port)"
             let undone = try await Self.flashback(
                 ["--not-in", admin[1], "--schema", input, "-o", folder.path("undo.sql"), input])
             #expect(undone.status == .code(0), "\(undone.errors)")

@@ -41,7 +41,22 @@ struct HistoryCheck {
         guard !keyless.isEmpty else { return [] }
         let way = "use --repair with --trust-values"
         if let name = lacking(among: try undo.names(in: plan)) { return [unexecuted(name, way: way)] }
-        return try reversals(way: way)
+        return try reversals(way: way) + rolledBackTables()
+    }
+
+    /// Finds the tables without a key in which rollback SQL has undone selected changes.
+    private func rolledBackTables() throws(ToolError) -> [String] {
+        guard let rollbacks = try ScriptRollbacks(undo, plan, keyless, on: target) else { return [] }
+        var found: Set<TableName> = []
+        let changes = RowChanges()
+        let output = ChangeOutput(keyless, in: changes) { (change, _) throws(ToolError) in
+            if try rollbacks.cancels(change, changes.images) { found.insert(change.table.layout.name) }
+        }
+        try undo.walk(plan, output)
+        return found.sorted().map { name in
+            "\(name.quoted) has no primary key, and rollback SQL has already undone selected changes to it: omit --whole-rows to undo "
+                + "only the others"
+        }
     }
 
     /// The first transaction that the target has certainly not executed.

@@ -73,7 +73,5 @@ struct LaterLog {
     var isComplete = false
     /// Whether the target's binlog does not show that it has executed the selected transactions.
     var isOfCopy = false
-    /// The target's `server_id`; nil without a target.
-    var serverID: UInt32?
     var warning: String?
 }

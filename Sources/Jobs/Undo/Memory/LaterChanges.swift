@@ -15,8 +15,10 @@ final class LaterChanges {
     private static let deletion: UInt64 = 3
     /// The pseudo-column for a selected change that has made a key free. A later INSERT or DELETE of that key is that of another row.
     private static let release: UInt64 = 4
-    /// The pseudo-column that counts by how many the equal rows of a table without a key have grown.
-    private static let growth: UInt64 = 0
+    /// The pseudo-columns that count how many equal rows of a table without a key were added and removed. They do not cancel each other:
+    /// the undo of an INSERT and of a DELETE of one row has both.
+    private static let additions: UInt64 = 0
+    private static let removals: UInt64 = .max
     /// The pseudo-column from which the places of selected changes count.
     private static let selection: UInt64 = 5
 
@@ -38,9 +40,12 @@ final class LaterChanges {
     func keep(_ change: RowChanges.Change, columns: [String], at order: UInt64) throws(ToolError) {
         guard try table.find(Self.key(change.key, Self.selection &+ order &+ change.digest)) == nil else { return }
         guard change.table.layout.hasKey else {
-            if change.before != nil { _ = try table.update(Self.key(change.oldKey, Self.growth)) { $0.rowDelta -= 1 } }
+            if change.before != nil {
+                _ = try table.update(Self.key(change.oldKey, Self.removals)) { $0.rowDelta += 1 }
+                try record(change.oldKey, Self.deletion, at: order)
+            }
             guard change.after != nil else { return }
-            _ = try table.update(Self.key(change.key, Self.growth)) { $0.rowDelta += 1 }
+            _ = try table.update(Self.key(change.key, Self.additions)) { $0.rowDelta += 1 }
             return try record(change.key, Self.anyColumn, at: order)
         }
         if change.after == nil { return try record(change.key, Self.deletion, at: order) }
@@ -75,7 +80,8 @@ final class LaterChanges {
 
     /// Whether a kept change has deleted the row of a change. ``follow(_:wasUndone:)`` must have got the selected changes after it.
     func hasDeleted(rowOf change: RowChanges.Change) throws(ToolError) -> Bool {
-        guard let place = change.source.place?.order, try order(change.key, Self.deletion, after: place) != nil else { return false }
+        guard change.table.layout.hasKey, let place = change.source.place?.order, try order(change.key, Self.deletion, after: place) != nil
+        else { return false }
         return try order(change.key, Self.release, after: place) == nil
     }
 
@@ -85,10 +91,11 @@ final class LaterChanges {
         return try order(change.key, Self.release, after: place) == nil
     }
 
-    /// How many rows kept changes have added that equal a deleted row without a key.
+    /// For a row without a key: how many equal rows kept changes have added after its DELETE, or removed after another change.
     func equalRows(after change: RowChanges.Change) throws(ToolError) -> Int32 {
-        guard try order(change.key, Self.anyColumn, after: change.source.place?.order ?? 0) != nil else { return 0 }
-        return try table.find(Self.key(change.key, Self.growth))?.rowDelta ?? 0
+        let (last, count) = change.after == nil ? (Self.anyColumn, Self.additions) : (Self.deletion, Self.removals)
+        guard try order(change.key, last, after: change.source.place?.order ?? 0) != nil else { return 0 }
+        return try table.find(Self.key(change.key, count))?.rowDelta ?? 0
     }
 
     /// Takes a selected change. If it has changed a key, the later changes of its row also count under the old key, for earlier ones.

@@ -51,6 +51,7 @@ private struct CascadeOutput: ReversedOutput, ~Copyable {
         var changes = References.Changes(table: TableName(map), kind: kind, referenced: map.hasReferencedFlag ? .yes : .unknown)
         if !map.hasReferencedFlag, references.firstOrders[changes] == nil { changes.referenced = .no }
         let doubts = judge.doubts(about: changes, during: order...order, isMariaDB: isMariaDB).map { doubt in
+            guard !doubt.isOfOtherColumns else { return (obstacle: doubt.obstacle, columns: referableColumns(of: map)) }
             let named = doubt.columns.compactMap { name in map.columns.firstIndex { $0.name?.lowercased() == name.lowercased() } }
             // Without its name, any column may be the referenced one.
             let columns = named.count < doubt.columns.count ? Array(map.columns.indices) : named
@@ -58,6 +59,15 @@ private struct CascadeOutput: ReversedOutput, ~Copyable {
         }
         tables[id]?.doubts[situation] = doubts
         return doubts
+    }
+
+    /// The columns outside of the primary key to which a foreign key can refer. It needs an index.
+    private func referableColumns(of map: TableMapEvent) -> [Int] {
+        map.columns.indices.filter { index in
+            let column = map.columns[index]
+            return !map.primaryKey.contains { $0.column == index }
+                && (judge.options.schema == nil ? ![.blob, .json, .geometry].contains(column.type) : column.use.contains(.indexed))
+        }
     }
 
     private static func changes(_ columns: [Int], _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) -> Bool {
@@ -117,15 +127,16 @@ extension UndoEngine {
         }
     }
 
-    /// What remains unknown about binlog output. A refusal would stop each undo in such a table.
+    /// What remains unknown about `--plain` and binlog output. A refusal would stop each undo in such a table.
     private func warningsOfCascades(_ plan: Plan, _ undone: UndoneTables, _ judge: CascadeDoubts, isMariaDB: Bool) -> [String] {
         guard isBlind, schema?.knowsForeignKeys != true else { return [] }
         let isOpen = plan.references.firstOrders.contains { changes, order in
             guard changes.kind != .insert || plan.keepsLaterRows, !judge.log.knowsKeys(to: changes.table, during: order...order) else {
                 return false
             }
-            // On MariaDB, the planner has judged the tables to which a DELETE may have cascaded.
-            return isMariaDB ? changes.kind != .delete : schema?.isLive == false || changes.kind == .update && undone.hasKeylessTable
+            // On MariaDB, the planner has judged the tables to which a DELETE may have cascaded, and for binlog output an UPDATE.
+            if isMariaDB { return isPlain && changes.kind != .delete }
+            return isPlain && schema?.isLive == false || changes.kind == .update && undone.hasKeylessTable
         }
         guard isOpen else { return [] }
         return ["foreign key cascades are not undone: it is unknown whether such foreign keys exist (\(Cascades.advice(schema)))"]

@@ -21,9 +21,9 @@ final class PlanSummary {
     /// The number of statements with rows that are to be undone. One statement changes a row only once.
     fileprivate(set) var statementCount: UInt64 = 0
     /// The numbers of the small transactions that are undone whole; the last transaction has 1.
-    fileprivate(set) var smallTransactions: Set<UInt64> = []
-    /// The numbers of the small transactions whose only statement has changed several tables, by these tables.
-    fileprivate var jointStatements: [Set<TableName>: [UInt64]] = [:]
+    fileprivate(set) var smallTransactions: RangeSet<UInt64> = RangeSet()
+    /// The numbers of the larger transactions whose rows depend on each other, because triggers have written some of them.
+    fileprivate(set) var jointTransactions: RangeSet<UInt64> = RangeSet()
     /// The tables whose columns have no names.
     fileprivate(set) var namelessTables: Set<TableName> = []
     /// A SHA-256 that identifies the changes. It covers the rows, time, server and transaction of each change, from the last change to the
@@ -41,11 +41,6 @@ final class PlanSummary {
     static let maxSmallRows: UInt64 = 100
     fileprivate static let maxSmallBytes = 4 << 20
 
-    /// Adds the transactions of one statement to ``smallTransactions``, if the rows of its tables depend on each other.
-    func joinStatements(where areDependent: (Set<TableName>) -> Bool) {
-        for (tables, numbers) in jointStatements where areDependent(tables) { smallTransactions.formUnion(numbers) }
-    }
-
     /// The identity as text.
     var run: String { Self.text(identity) }
     /// The name of a repair of the same changes.
@@ -57,6 +52,7 @@ final class PlanSummary {
 /// Collects a ``PlanSummary`` from the changes.
 struct PlanSummaryOutput: ReversedOutput, ~Copyable {
     private let summary: PlanSummary
+    private let areJoined: (Set<TableName>) -> Bool
     private var isInTransaction = false
     private var isNewStatement = false
     /// The summary's counts before the open transaction, and the bytes of its rows.
@@ -70,7 +66,11 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
     private var knownName = TableName(database: "", table: "")
     private var digested: [UInt8] = []
 
-    init(_ summary: PlanSummary) { self.summary = summary }
+    /// - Parameter areJoined: See ``UndoEngine/summary(_:joining:)``.
+    init(_ summary: PlanSummary, areJoined: @escaping (Set<TableName>) -> Bool) {
+        self.summary = summary
+        self.areJoined = areJoined
+    }
 
     /// A run must stay the same run if a table is altered before it is continued.
     static var takesMigratedRows: Bool { false }
@@ -146,12 +146,12 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
     mutating func endTransaction() {
         guard isInTransaction else { return }
         isInTransaction = false
-        if summary.rowCount - transaction.rows <= PlanSummary.maxSmallRows, transaction.bytes <= PlanSummary.maxSmallBytes {
-            if summary.statementCount > transaction.statements + 1 {
-                summary.smallTransactions.insert(summary.transactionCount)
-            } else if transactionTables.count > 1 {
-                summary.jointStatements[transactionTables, default: []].append(summary.transactionCount)
-            }
+        let number = summary.transactionCount..<summary.transactionCount + 1
+        let isJoint = transactionTables.count > 1 && areJoined(transactionTables)
+        if summary.rowCount - transaction.rows > PlanSummary.maxSmallRows || transaction.bytes > PlanSummary.maxSmallBytes {
+            if isJoint { summary.jointTransactions.insert(contentsOf: number) }
+        } else if isJoint || summary.statementCount > transaction.statements + 1 {
+            summary.smallTransactions.insert(contentsOf: number)
         }
         beginPart(.end)
         endPart()

@@ -15,7 +15,7 @@ extension UndoEngine {
         let sources = try files.definitionSources(of: inputs)
         return try schema.follow(selecting: transactions, meter: meter) { (walk) throws(ToolError) in
             walk.read(sources)
-            var later = LaterLog(neighbours: walk.neighbours, serverID: executed.serverID)
+            var later = LaterLog(neighbours: walk.neighbours)
             guard let reach = walk.reach, reach.hasSelected else { return later }
             later.isComplete = serverCopy?.copy.isOfTarget == true
             do throws(ToolError) {

@@ -17,7 +17,8 @@ extension UndoEngine {
             let unlogged = try unloggedStatements(for: found.verdict)
             // Standard input and pipes cannot be read again.
             if !unlogged.isEmpty, inputs.allSatisfy({ InputKind.isReadableTwice($0) || InputKind(of: $0) == .server }) {
-                found = try examine(inputs, credentials: nil, assuming: unlogged)
+                found = try examine(inputs, credentials: nil, assuming: unlogged.map(\.text))
+                try checkDefaults(of: unlogged, found.plan, &found.verdict)
             }
             return (found.plan, found.verdict)
         }
@@ -85,6 +86,7 @@ extension UndoEngine {
             for (place, input) in inputs.enumerated() {
                 let stop = place == inputs.count - 1 ? stopPosition : nil
                 try preflight.read(input, from: place == 0 ? startPosition : 0, to: stop, files)
+                try preflight.readFollowing(before: inputs.dropFirst(place + 1).first, files)
             }
             try preflight.readLater()
             try preflight.end()
@@ -144,7 +146,7 @@ extension UndoEngine {
                 "a generated column, index or CHECK constraint of \(table) depends on the time zone in which its rows were written, "
                     + "which the binlog does not record: \(zoneAdvice)")
         }
-        if !findings.keptTables.isEmpty { plan.keepsLaterRows = true }
+        if !findings.keptTables.isEmpty { (plan.keepsLaterRows, plan.maySplitTransactions) = (true, true) }
         (plan.inexactStatements, plan.filledBySQL) = (findings.inexactStatements, findings.filledBySQL)
         try completeOutput(of: &plan, findings, preflight.planner, &verdict)
         if verdict.transactionCount > 0, !mode.isOnline, !isGuarded {
@@ -152,6 +154,11 @@ extension UndoEngine {
             if plan.keepsLaterRows { try findings.reportRisksToKeptRows(to: &verdict, areAccepted: mode.hasTarget || ignoresCascades) }
         }
         try examineCascades(plan, undone, schema?.definitions ?? preflight.planner.definitions, &verdict)
+        // These obstacles are only doubts, so a certain one is reported instead.
+        if verdict.outcome == .reversible, verdict.transactionCount > 0 {
+            let cascade = plan.keepsLaterRows && !ignoresCascades ? preflight.planner.loggedCascade : nil
+            if let blocker = cascade ?? preflight.planner.unknownChange { verdict.add(blocker) }
+        }
         verdict.sortBlockers(byFile: plan.inputs.map(\.path))
         // The tables of an online schema change are recognised by the statements that have created them.
         let mayBeCopy = undone.firstChanges.contains { $0.table.hasPrefix("_") || $0.table.hasPrefix("lhmn_") }
@@ -273,9 +280,11 @@ extension UndoEngine {
     }
 
     /// The size and the identity of a plan.
-    func summary(_ plan: Plan) throws(ToolError) -> PlanSummary {
+    ///
+    /// - Parameter areJoined: Whether the rows of these tables depend on each other if one transaction has changed them.
+    func summary(_ plan: Plan, joining areJoined: @escaping (Set<TableName>) -> Bool = { _ in false }) throws(ToolError) -> PlanSummary {
         let summary = PlanSummary(of: plan)
-        try walk(plan, PlanSummaryOutput(summary))
+        try walk(plan, PlanSummaryOutput(summary, areJoined: areJoined))
         return summary
     }
 

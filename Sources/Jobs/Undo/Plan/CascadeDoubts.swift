@@ -8,6 +8,8 @@ struct CascadeDoubts {
         var obstacle: Obstacle
         /// For an UPDATE: the names of the columns that it must not have changed; empty for the primary key.
         var columns: [String] = []
+        /// Whether it is about the columns outside of the primary key to which an unknown foreign key may have referred instead.
+        var isOfOtherColumns: Bool = false
     }
 
     let options: UndoEngine
@@ -20,8 +22,9 @@ struct CascadeDoubts {
         let (table, kind) = (changes.table, changes.kind)
         let today = options.schema?.foreignKeys(to: table, at: period.lowerBound).keys ?? []
         let isKnown = log.knowsKeys(to: table, during: period)
-        // MariaDB maps the tables to which a statement may cascade, and the planner judges that.
-        let unknown = options.isBlind && !isMariaDB && !isKnown && !isCovered(changes, today) ? [unknownKeys(changes)] : []
+        // MariaDB maps the tables to which a statement may cascade, and the planner judges that. An INSERT maps none.
+        let isMapped = isMariaDB && (kind != .insert || !options.writesBinlog)
+        let unknown = options.isBlind && !isMapped && !isKnown && !isCovered(changes, today) ? [unknownKeys(changes)] : []
         guard kind != .insert else {
             guard options.isBlind, keepsLaterRows, options.schema?.knowsForeignKeys != true else { return [] }
             let found = keptChildren(of: table, after: period.lowerBound, besides: today)
@@ -29,14 +32,28 @@ struct CascadeDoubts {
         }
         guard changes.referenced != .no else { return [] }
         var found = options.mode.isRewind ? [] : loggedKeys(changes, during: period, besides: today, isMariaDB: isMariaDB)
-        if !isKnown, let cause = loss(changes, during: period, today) { found.append(cause) }
+        if !isKnown, let cause = loss(changes, during: period, today) {
+            found += [cause] + (kind == .update ? otherColumns(of: table, after: period.lowerBound, cause) : [])
+        }
         return found.isEmpty ? unknown : found
     }
 
-    /// Whether the schema is taken to have all keys that refer to a table. A file may lack them, but the flag shows if it lacks all.
+    /// Extends the doubt about a lost key to the columns outside of the primary key. Only a schema shows which of them have an index.
+    private func otherColumns(of table: TableName, after order: UInt64, _ cause: Doubt) -> [Doubt] {
+        // Tables are dropped every day, so without a schema that would stop most UPDATEs of a parent table.
+        guard !options.mode.isRewind, options.schema != nil || log.lostKey(to: table, after: order) != nil else { return [] }
+        var doubt = Doubt(obstacle: cause.obstacle, isOfOtherColumns: true)
+        if options.schema == nil {
+            doubt.obstacle.needsSchema = true
+            doubt.obstacle.reason += " (add --schema, which shows whether a changed column has an index)"
+        }
+        return [doubt]
+    }
+
+    /// Whether the schema is taken to have all keys that refer to a table. A file may lack them, so only `--plain` relies on one.
     private func isCovered(_ changes: References.Changes, _ today: [(child: String, key: ForeignKey)]) -> Bool {
         guard changes.referenced != .no, options.schema?.knowsForeignKeys != true else { return true }
-        return options.schema?.isLive == false && (changes.referenced == .unknown || !today.isEmpty)
+        return options.isPlain && options.schema?.isLive == false && (changes.referenced == .unknown || !today.isEmpty)
     }
 
     private static func subject(_ changes: References.Changes) -> String {
@@ -51,7 +68,7 @@ struct CascadeDoubts {
         let evidence =
             changes.referenced == .yes
             ? "the binlog shows that a foreign key references a table of the statement"
-            : "the binlog of a replica, of a replay or of MySQL 5.6 does not show whether a foreign key references the table"
+            : "the binlog of a replica, a replay, MySQL 5.6 or MariaDB does not show whether a foreign key references the table"
         let effect = changes.kind == .insert ? "may cascade to rows that are not selected" : "may have cascaded to rows that are not logged"
         return Doubt(
             obstacle: Obstacle(

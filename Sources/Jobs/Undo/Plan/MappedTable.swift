@@ -30,6 +30,8 @@ final class MappedTable {
     @exclusivity(unchecked) var isUndone = false
     /// Whether rows are put back into it.
     @exclusivity(unchecked) var isRefilled = false
+    /// Whether some of its rows are deleted or get their old values.
+    @exclusivity(unchecked) var isOverwritten: Bool = false
     /// The type and the head of the last row event, up to its rows.
     @exclusivity(unchecked) var lastType = EventType.unknown
     @exclusivity(unchecked) var lastHead: [UInt8] = []

@@ -14,6 +14,8 @@ struct Obstacle: Hashable, Sendable {
     var isOfCascade = false
     /// Whether it is a later change that the output would overwrite or duplicate.
     var isOfLaterChange = false
+    /// Whether the inputs cannot rule out such a change.
+    var isOfUnknownChange: Bool = false
     /// The end of the message if it names another output, with its punctuation. A rewind leaves it out, because a node has no such choice.
     var outputAdvice = ""
 
@@ -52,7 +54,4 @@ struct Obstacle: Hashable, Sendable {
 extension TableName {
     /// The name that a table has in the binlog.
     init(_ map: TableMapEvent) { self.init(database: map.database, table: map.table) }
-
-    /// The name in lower case, because some servers ignore letter case.
-    var lowercased: TableName { TableName(database: database.lowercased(), table: table.lowercased()) }
 }

@@ -48,7 +48,9 @@ extension Planner {
             guard !transaction.isKept || !undone.isEmpty else { return }
             largest = max(largest, Int(header.eventLength))
             if selectsThreads { try takeThread(header, cursor.event, checksum) }
-            guard header.type == .tableMap || header.type == .xid || header.rowsType != nil else { continue }
+            guard header.type == .tableMap || header.type == .xid || header.rowsType != nil || findsScripts && header.type == .query else {
+                continue
+            }
             let endsStatement = header.endsStatement(cursor.event, layout, checksum)
             try check(header, cursor.event, at: start + UInt64(cursor.start), layout, checksum, endsStatement: endsStatement, input)
         }

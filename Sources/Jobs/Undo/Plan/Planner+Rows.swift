@@ -61,6 +61,9 @@ extension Planner {
             let isLeftToGuards = isSelected && !transaction.isKept && RowsEvent.action(of: type) == .update && options.isGuarded
             tables.change(id, mayCascade: tables.mayCascade || !isLeftToGuards && hidesCascades(type, head, layout))
         }
+        if writesBinlog, !isMariaDB, !transaction.isKept, RowsEvent.action(of: type)?.kind == .update {
+            findLoggedCascade(of: table, flags(of: type, head, layout), isSelected: isSelected, at: offset, input)
+        }
         guard table.isWanted, !transaction.isKept else {
             return noteKept(table, header, head, layout, at: offset, input, isSelected: isSelected)
         }
@@ -79,6 +82,7 @@ extension Planner {
         undo(action, table, at: input.place.order(at: offset))
         recordReference(table, header, action, at: input.place.order(at: offset))
         if action == .delete, isMariaDB, table.lastMayCascade { tables.undoesDelete = true }
+        if action == .update, isMariaDB, table.lastMayCascade, writesBinlog { tables.undoesUpdate = true }
         if !table.newWarnings.isEmpty {
             for warning in table.newWarnings { verdict.warn(warning) }
             table.newWarnings.removeAll()
@@ -99,6 +103,11 @@ extension Planner {
             table.isRefilled = true
             undone.refilled.insert(table.name)
         }
+        if action != .delete, !table.isOverwritten {
+            table.isOverwritten = true
+            undone.overwritten.insert(table.name)
+        }
+        if transaction.hasKeptRows { plan.maySplitTransactions = true }
         // With --where, only the rows show whether something is undone. ``Findings`` counts them.
         if options.rows.conditions.isEmpty {
             if !transaction.hasRows { verdict.transactionCount += 1 }
@@ -123,27 +132,44 @@ extension Planner {
         }
     }
 
+    /// The first eight flags of a row event; nil if its head is too short.
+    private func flags(of type: EventType, _ head: RawSpan, _ layout: EventLayout) -> RowsEvent.Flags? {
+        let offset = layout.rowFlagsOffset(type)
+        return head.byteCount > offset ? RowsEvent.Flags(rawValue: UInt16(head.byte(at: offset))) : nil
+    }
+
     /// Whether foreign keys may have changed other rows because of this event, without row events for those changes.
     private func hidesCascades(_ type: EventType, _ head: RawSpan, _ layout: EventLayout) -> Bool {
-        let flagsOffset = layout.rowFlagsOffset(type)
-        guard RowsEvent.action(of: type) != .insert, head.byteCount > flagsOffset else { return false }
-        let flags = RowsEvent.Flags(rawValue: UInt16(head.byte(at: flagsOffset)))
+        guard RowsEvent.action(of: type) != .insert, let flags = flags(of: type, head, layout) else { return false }
         return !flags.contains(.noForeignKeyChecks) && (isMariaDB || !flags.contains(.showsCascades))
+    }
+
+    /// Takes an UPDATE for ``loggedCascade``. The events of a cascade have no foreign key checks, and precede the event of their parent.
+    private mutating func findLoggedCascade(
+        of table: MappedTable, _ flags: RowsEvent.Flags?, isSelected: Bool, at offset: UInt64, _ input: PlannedInput
+    ) {
+        guard let flags, flags.contains(.showsCascades) else { return }
+        guard !flags.contains(.noForeignKeyChecks) else { return tables.hasLoggedCascade = true }
+        guard isSelected, tables.hasLoggedCascade, loggedCascade == nil else { return }
+        let reason = "an UPDATE of a key of \(table.name) has cascaded, and later changes may have added child rows with the new key"
+        let obstacle = Obstacle(reason: reason, isOfCascade: true, outputAdvice: "; SQL output and --repair look for such rows")
+        loggedCascade = Verdict.Blocker(gtid: transaction.name, file: input.path, position: offset, obstacle: obstacle)
     }
 
     /// Checks what the statement may have changed without a row event. MariaDB maps each table that a foreign key may change or a trigger
     /// may write to, but does not log the changes by foreign keys.
     mutating func endStatement(at offset: UInt64, _ input: PlannedInput) {
         if tables.mayCascade, tables.hasUnchanged { checkUnchanged(at: offset, input) }
-        if tables.undoesDelete, options.isBlind, !options.ignoresCascades { checkOtherTargets(at: offset, input) }
+        if tables.undoesDelete || tables.undoesUpdate, options.isBlind, !options.ignoresCascades { checkOtherTargets(at: offset, input) }
         tables.endStatement()
     }
 
     /// Checks the tables that ``checkUnchanged(at:_:)`` leaves to the server: those that are not selected, and those with rows of their own.
     private mutating func checkOtherTargets(at offset: UInt64, _ input: PlannedInput) {
-        for id in tables.unchanged.filter({ tables.find($0)?.isWanted == false }) + tables.repeated.all {
+        let (change, repeated) = tables.undoesDelete ? ("a DELETE", tables.repeated.all) : ("an UPDATE", [])
+        for id in tables.unchanged.filter({ tables.find($0)?.isWanted == false }) + repeated {
             guard let table = tables.find(id), !table.isDescribed || schema?.knowsOwnForeignKeys != true else { continue }
-            let reason = "a DELETE may have cascaded to \(table.name), which MariaDB does not log (\(Cascades.advice(schema)))"
+            let reason = "\(change) may have cascaded to \(table.name), which MariaDB does not log (\(Cascades.advice(schema)))"
             block(at: offset, input, Obstacle(reason: reason, needsSchema: true, table: TableName(table.map), isOfCascade: true))
         }
     }
@@ -175,6 +201,10 @@ extension Planner {
         let type = header.rowsType ?? header.type
         // An unwanted table has a warning only if it is a shadow table.
         if !table.isWanted, !transaction.isKept, let warning = table.newWarnings.popLast() { verdict.warn(warning) }
+        if !transaction.isKept {
+            transaction.hasKeptRows = true
+            if transaction.hasRows { plan.maySplitTransactions = true }
+        }
         if isSelected { noteKeptChange(at: offset, input) }
         if isSelected, transaction.isMissed, !transaction.hasProgress, firstMissed == nil {
             firstMissed = transaction.name ?? place(offset, input)
@@ -184,11 +214,16 @@ extension Planner {
         plan.keepsLaterRows = true
         guard !options.mode.isOnline else {
             plan.laterTables.insert(TableName(table.map))
+            let hasScriptFlag = isMariaDB && flags(of: type, head, layout)?.contains(UndoScript.mariaDBRowFlag) == true
+            if transaction.isKept, !transaction.hasProgress, transaction.hasScriptMode || hasScriptFlag {
+                plan.scriptEvents.insert(
+                    contentsOf: input.place.order(at: min(transaction.begin, offset))..<input.place.order(at: offset) + 1)
+            }
             return
         }
-        // The script compares each row, and lets the server check its foreign keys.
-        guard !options.isGuarded else { return }
-        if undone.names.contains(table.name), undone.kept.insert(table.name).inserted, !options.writesBinlog {
+        // The script compares each row, and ``OverwrittenChanges`` protects them from binlog output. The server checks the foreign keys.
+        guard !options.isGuarded, !writesBinlog else { return }
+        if undone.names.contains(table.name), undone.kept.insert(table.name).inserted {
             verdict.warn(
                 "later changes to \(table.name) are not undone (first: \(place(offset, input))): "
                     + "if they affected the same rows, the undo fails or does not restore the old values")

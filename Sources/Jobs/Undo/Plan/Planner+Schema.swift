@@ -129,14 +129,6 @@ extension Planner {
         return notes
     }
 
-    /// Warns if a binlog is written with ENUM and SET columns that may have changed since.
-    mutating func warnOfLabels() {
-        guard schema == nil, !needsNames, !undone.labelled.isEmpty else { return }
-        verdict.warn(
-            "a binlog stores ENUM and SET values as numbers: the columns of \(Self.shown(undone.labelled)) must still have "
-                + "the same lists of values (--schema checks that)")
-    }
-
     /// The names of tables, but at most ``maxShownTables`` of them.
     private static func shown(_ tables: Set<String>) -> String {
         let names = tables.sorted()

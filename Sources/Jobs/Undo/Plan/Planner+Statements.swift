@@ -9,7 +9,9 @@ extension Planner {
         _ query: borrowing QueryEvent, isFollowed: Bool, at offset: UInt64, _ input: PlannedInput
     ) throws(CodecError) {
         switch StatementEffect(query.query) {
-        case .none: return
+        case .none:
+            guard findsScripts, query.query.spells("BEGIN") else { return }
+            transaction.hasScriptMode = (try? QueryStatusVariables(decoding: query.statusVariables))?.sqlMode.map(UndoScript.isOwn) == true
         case .undone:
             guard transaction.hasRows else { return }
             block(at: offset, input, "a ROLLBACK that rolled back only some of the preceding row changes")
@@ -83,6 +85,8 @@ extension Planner {
         if kind == .statement, isRelated, case .named = changed, options.writesBinlog, !options.mustBeTail, Self.changesOldRows(query) {
             return refuseOverwriting(query, at: offset, input)
         }
+        // ``noteLater(_:at:_:)`` has judged it.
+        if kind == .statement, options.needsLaterRows { return }
         let isReported = options.mustBeTail || keptStatements.hasRoom(isRelated: isRelated)
         keep(isReported ? query.excerpt : nil, isRelated: isRelated, at: offset, input)
     }
@@ -104,10 +108,21 @@ extension Planner {
                 gtid: transaction.name, file: input.path, position: offset, obstacle: Obstacle(reason: reason, isOfLaterChange: true)))
     }
 
-    /// For a repair: today's names of the undone tables that are not in ``Plan/laterStatements`` yet.
+    /// Today's names of the undone tables that are not in ``Plan/laterStatements`` yet, if a later statement matters for them.
     private var unreachedTables: [TableName] {
-        guard options.mode == .repair, !transaction.isOfRun else { return [] }
-        return undone.firstChanges.map { nameToday($0.database, $0.table, at: $0.order) }.filter { plan.laterStatements[$0] == nil }
+        guard options.mode == .repair || options.needsLaterRows && unknownChange == nil, !transaction.isOfRun else { return [] }
+        // Binlog output overwrites nothing if it only inserts rows.
+        return undone.firstChanges.filter { !writesBinlog || undone.overwritten.contains("`\($0.database)`.`\($0.table)`") }
+            .map { nameToday($0.database, $0.table, at: $0.order) }.filter { plan.laterStatements[$0] == nil }
+    }
+
+    /// Records a kept statement without row images that may have changed undone tables.
+    private mutating func recordLater(_ statement: String, reaching tables: [TableName], at offset: UInt64, _ input: PlannedInput) {
+        guard !tables.isEmpty else { return }
+        guard !writesBinlog else {
+            return doubtLaterRows("a statement without row images: \(statement)", in: input.path, at: offset, gtid: transaction.name)
+        }
+        for name in tables { plan.laterStatements[name] = "\(statement) (\(place(offset, input)))" }
     }
 
     private func nameToday(_ database: String, _ table: String, at order: UInt64) -> TableName {
@@ -131,7 +146,10 @@ extension Planner {
         {
             reached.removeAll { !databases.contains($0.database.lowercased()) }
         }
-        for name in reached { plan.laterStatements[name] = "\(query.excerpt) (\(place(offset, input)))" }
+        if writesBinlog, !Self.changesOldRows(query), case .named(let names) = ChangedTables(of: query, options.rewrite), names.count == 1 {
+            reached.removeAll { $0 == nameToday(names[0].database, names[0].table, at: input.place.order(at: offset)) }
+        }
+        recordLater(query.excerpt, reaching: reached, at: offset, input)
     }
 
     private static let constraints: Set<String> = ["check", "constraint", "foreign", "unique"]
@@ -164,7 +182,7 @@ extension Planner {
     mutating func takeUnreadable(_ what: String, at offset: UInt64, _ input: PlannedInput) {
         guard transaction.isKept || !options.rows.wants(.statement) else { return block(at: offset, input, what) }
         guard !undone.isEmpty else { return }
-        for name in unreachedTables { plan.laterStatements[name] = "\(what) (\(place(offset, input)))" }
+        recordLater(what, reaching: unreachedTables, at: offset, input)
         plan.keepsLaterRows = true
         keep(options.mustBeTail || keptStatements.hasRoom(isRelated: true) ? what : nil, isRelated: true, at: offset, input)
     }

@@ -32,6 +32,10 @@ struct Planner: ~Copyable {
     var definitionGap: String?
     /// Whether it was reported that a kept change of unknown effect may have changed undone rows.
     var hasReportedKept = false
+    /// The first place after which binlog output may overwrite changes that the inputs do not show.
+    private(set) var unknownChange: Verdict.Blocker?
+    /// The first undone UPDATE whose cascades are in the binlog.
+    var loggedCascade: Verdict.Blocker?
     /// Whether a transaction is undone that no run of flashback has made.
     var undoesOthers = false
     /// The first transaction with selected rows that ``Transaction/isMissed``.
@@ -47,7 +51,9 @@ struct Planner: ~Copyable {
     /// Whether there is a `--thread`.
     let selectsThreads: Bool
     /// See ``UndoEngine/writesBinlog``.
-    private let writesBinlog: Bool
+    let writesBinlog: Bool
+    /// Whether ``Plan/scriptEvents`` are needed.
+    let findsScripts: Bool
     /// Whether the output names columns.
     var needsNames: Bool { options.output == .sql }
 
@@ -55,6 +61,7 @@ struct Planner: ~Copyable {
     init(_ options: UndoEngine, hand: @escaping (WorkUnit) -> Void) {
         self.options = options
         writesBinlog = options.writesBinlog
+        findsScripts = options.mode.isOnline
         renames = !options.rewrite.isEmpty
         selectsThreads = !options.rows.threads.isEmpty
         definitions = DefinitionLog(rewrite: options.rewrite, hints: options.hints)
@@ -118,7 +125,7 @@ struct Planner: ~Copyable {
     /// Whether the transaction belongs into ``Plan/keptUnits``. A repair and ``OverwrittenChanges`` need all that are kept, and
     /// `--whole-rows` those that ``HistoryCheck`` reads.
     var listsKept: Bool {
-        let isOfKeyless = undone.hasKeylessTable && (options.isGuarded || options.mode == .apply && transaction.isOfOtherServer)
+        let isOfKeyless = undone.hasKeylessTable && (options.isGuarded || options.mode == .apply)
         guard writesBinlog || options.mode == .repair || isOfKeyless else { return false }
         // With --thread, it is not known at the first events whether a transaction is kept.
         return (transaction.isKept || selectsThreads && !transaction.hasThread) && !transaction.isOfRun && !undone.isEmpty
@@ -140,6 +147,13 @@ struct Planner: ~Copyable {
                     "the cluster has this transaction, but it follows one that the cluster does not have: \(obstacle.text)")
             }
             if !undone.isEmpty, options.mode.isOnline { plan.keepsLaterRows = true }
+            if options.needsLaterRows {
+                // An obstacle about one table is a cascade, and the server checks the foreign keys of restored rows.
+                if !undone.isEmpty, obstacle.table == nil {
+                    doubtLaterRows(obstacle.reason, in: input.path, at: offset, gtid: transaction.name)
+                }
+                return
+            }
             guard !undone.isEmpty, !hasReportedKept, !options.mode.isOnline, !options.isGuarded else { return }
             hasReportedKept = true
             return verdict.warn(
@@ -155,6 +169,13 @@ struct Planner: ~Copyable {
     /// Adds an obstacle that has only a reason.
     mutating func block(at offset: UInt64, _ input: PlannedInput, _ reason: String, keepsData: Bool = false, isOfThread: Bool = false) {
         block(at: offset, input, Obstacle(reason: reason), keepsData: keepsData, isOfThread: isOfThread)
+    }
+
+    /// Records why the later changes of undone rows are not all known.
+    mutating func doubtLaterRows(_ cause: String, in path: String, at offset: UInt64, gtid: String? = nil) {
+        guard unknownChange == nil else { return }
+        let obstacle = Obstacle(reason: "binlog output may overwrite later changes that it cannot see: \(cause)", isOfUnknownChange: true)
+        unknownChange = Verdict.Blocker(gtid: gtid, file: path, position: offset, obstacle: obstacle)
     }
 
     /// The place of an event and the GTID of its transaction, as text for messages.
@@ -182,8 +203,12 @@ struct Planner: ~Copyable {
         plan.references.end(schema?.history ?? definitions.history)
         for warning in keptStatements.warnings { verdict.warn(warning) }
         if options.mustBeTail { checkTail(order) }
-        warnOfLabels()
+        plan.lacksLaterFiles = definitionGap != nil || schema?.lacksLaterFiles == true
         guard !undone.isEmpty else { return }
+        guard !writesBinlog else {
+            guard options.needsLaterRows, let next = order.nextFile, let path = plan.inputs.last?.path else { return }
+            return doubtLaterRows("the binlog continues in \(next.name), which is not among the inputs", in: path, at: next.offset)
+        }
         if !options.mustBeTail, !options.isGuarded, let next = order.nextFile {
             verdict.warn(
                 "the binlog continues in \(next.name), which is not among the inputs: it is unknown whether the same rows were changed "

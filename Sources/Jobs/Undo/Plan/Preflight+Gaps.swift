@@ -12,14 +12,17 @@ extension Preflight {
         // --not-in selects transactions before the inputs, too.
         if options.mustBeTail { filter.since = 0 }
         matches.gaps.finish(selecting: refusing && stop == nil && !options.mustBeTail ? filter : nil)
-        for gap in matches.gaps.found {
+        for (index, gap) in matches.gaps.found.enumerated() {
             // The target's binlog shows exactly what is selected after the inputs.
             if later.isComplete, gap.place == .end || gap.place == .lag { continue }
             if options.mustBeTail, gap.place == .beginning, gap.gtids == nil { continue }
             // A transaction that a gap has cut is refused with a more exact reason. A repair goes on with the other transactions.
             let isRefused = planner.verdict.outcome == .irreversible && options.mode != .repair
             if refusing, options.positions == nil, !isRefused { try gap.check(against: filter) }
-            if gap.place == .middle, !later.isComplete {
+            if gap.place == .middle, options.needsLaterRows {
+                guard let first = firstUnreadGap, index >= first, let path = planner.plan.inputs.last?.path else { continue }
+                planner.doubtLaterRows("\(gap)", in: path, at: 0)
+            } else if gap.place == .middle, !later.isComplete {
                 planner.verdict.warn("\(gap): it is unknown whether the same rows or tables were changed there")
             } else if options.mustBeTail, gap.mayBeSelected(by: filter) {
                 planner.verdict.warn("\(gap): some of these are missing from the cluster, and are not undone")

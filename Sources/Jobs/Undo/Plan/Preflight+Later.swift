@@ -16,6 +16,23 @@ extension Preflight {
         }
     }
 
+    /// For binlog output: reads the files that continue the last input in its directory. The output would overwrite their changes.
+    ///
+    /// - Parameter next: The next input; nil for the end of the log.
+    mutating func readFollowing(before next: String?, _ inputs: SeekableInputs) throws(ToolError) {
+        // A selected transaction must end in the inputs.
+        guard options.needsLaterRows, !planner.undone.isEmpty, split == nil, !xa.prepared.values.contains(where: \.isWanted),
+            let paths = lastFile.flatMap({ DefinitionWalk.files(after: $0, before: next) })
+        else { return }
+        isInLater = true
+        defer { isInLater = false }
+        for path in paths {
+            try inputs.forEachFile(of: path) { (file) throws(ToolError) in try read(file) }
+            lastFile = path
+        }
+        reachesNextInput = true
+    }
+
     /// Reads the transactions that were copied from the target, after the last input.
     mutating func readLater() throws(ToolError) {
         guard !options.mustBeTail, let files = later.copy?.files, !files.isEmpty else { return }

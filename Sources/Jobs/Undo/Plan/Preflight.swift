@@ -35,7 +35,11 @@ struct Preflight: ~Copyable {
     private var isLeftOut = false
     var matches: TransactionMatches
     /// The last input, if it is a file that may have others beside it.
-    private var lastFile: String?
+    var lastFile: String?
+    /// Whether all files between the last input and the next one were read.
+    var reachesNextInput: Bool = false
+    /// The index in ``InputGaps/found`` of the first gap that may hide changes after an undone one; nil if none can.
+    private(set) var firstUnreadGap: Int?
     /// Counts the bytes that were read.
     var meter: ProgressMeter?
     /// Only transactions that begin at this byte of the current file or after it are undone.
@@ -110,7 +114,12 @@ struct Preflight: ~Copyable {
     mutating func read(_ file: SeekableInput) throws(ToolError) -> Bool {
         let path = file.path
         if let omission = file.bounds?.omission { planner.verdict.warn(omission) }
-        if !isInLater { matches.gaps.begin(file: path, segmentStart: file.segmentStart, omission: file.bounds?.omission) }
+        if !isInLater {
+            matches.gaps.begin(file: path, segmentStart: file.segmentStart, omission: file.bounds?.omission)
+            if !exchange(&reachesNextInput, with: false), !planner.undone.isEmpty, firstUnreadGap == nil {
+                firstUnreadGap = matches.gaps.found.count
+            }
+        }
         var bytes = try file.open()
         defer { file.archived?.closeSource() }
         // The bytes of a copy were counted when it was made.
@@ -323,9 +332,8 @@ struct Preflight: ~Copyable {
         var next = Transaction(
             gtid: head.gtid, mariaDBGTID: head.mariaDBGTID, isInPart: isInPart, isKept: !isWanted || isLater, begin: offset)
         next.isLater = isWanted && isLater
-        next.isOfOtherServer = later.serverID.map { $0 != head.header.serverID } ?? false
         next.isReplicated = head.isReplicated(loggedBy: planner.format.serverID)
-        next.isMissed = !isOfInputs && stop == nil && options.positions == nil && options.transactions.wants(head)
+        next.isMissed = !isOfInputs && options.mode.hasTarget && stop == nil && options.positions == nil && options.transactions.wants(head)
         walk.beginTransaction(head, isWanted: !next.isKept)
         planner.begin(consume next, of: input, planner.format)
         if options.mustBeTail, head.gtid == nil, !planner.transaction.isKept {

@@ -30,8 +30,10 @@ struct Transaction {
     var isOfRun = false
     /// Whether the filters for transactions would select it, but only the target has it, and not the inputs.
     var isMissed = false
-    /// Whether there is a target, and another server has written it.
-    var isOfOtherServer = false
+    /// With a target: whether its session had the `sql_mode` of rollback SQL.
+    var hasScriptMode: Bool = false
+    /// Whether it is selected, and the filters leave out some of its row events.
+    var hasKeptRows: Bool = false
     /// Whether it has changed the tables of ``RunProgress``.
     var hasProgress = false
     /// Whether it is only kept because it is after the unfinished run that the command continues.

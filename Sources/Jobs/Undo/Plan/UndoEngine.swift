@@ -33,11 +33,13 @@ package struct UndoEngine {
     var isGuarded: Bool { output == .sql && !isPlain && !mode.hasTarget }
     /// Whether the output is a binlog file. A server applies its rows without comparing them.
     var writesBinlog: Bool { output == .binlog && !mode.hasTarget }
+    /// Whether all later changes of the rows must be known. `--not-in` has its own, stricter rules for them.
+    var needsLaterRows: Bool { writesBinlog && !trustsValues && !mustBeTail }
     /// Whether a restored row gets today's default in a column that was added later, if its right value there is not known.
     package var usesDefaults = false
     /// The value of `--writer-time-zone`.
     package var writerZone: WriterZone?
-    /// Whether a repair goes on although the target's binlog does not show all later changes of its rows.
+    /// Whether a repair or binlog output goes on although the binlog does not show all later changes of its rows.
     package var trustsValues = false
     /// Whether the undone transactions must be the last ones of the binlog, and no transaction that is kept may depend on them.
     var mustBeTail = false

@@ -11,6 +11,8 @@ struct UndoneTables {
     private var parents: [String: [String]] = [:]
     /// Tables in which rows are inserted again or get their old values.
     var refilled: Set<String> = []
+    /// Tables in which rows are deleted or get their old values.
+    var overwritten: Set<String> = []
     /// Whether the columns of a table differ between the schema and the binlog.
     var hasAlteredTable = false
     /// Whether a table has no known primary key.
@@ -49,6 +51,7 @@ struct UndoneTables {
         names.subtract(last)
         labelled.subtract(last)
         refilled.subtract(last)
+        overwritten.subtract(last)
         firstChanges.removeLast(last.count)
     }
 
@@ -73,6 +76,10 @@ struct MappedTables {
     private(set) var repeated = TableIDs()
     /// MariaDB: whether the open statement has a DELETE that is undone and may have cascaded.
     var undoesDelete = false
+    /// MariaDB: the same for an UPDATE.
+    var undoesUpdate: Bool = false
+    /// Whether the open statement has row events of a cascade.
+    var hasLoggedCascade: Bool = false
 
     mutating func removeAll() { known.removeAll() }
     mutating func find(_ id: UInt64) -> MappedTable? { known.find(id) }
@@ -101,6 +108,6 @@ struct MappedTables {
         ofStatement.removeAll()
         changed.removeAll()
         repeated.removeAll()
-        (mayCascade, undoesDelete) = (false, false)
+        (mayCascade, undoesDelete, undoesUpdate, hasLoggedCascade) = (false, false, false, false)
     }
 }

@@ -40,6 +40,9 @@ enum VerdictText {
                 + "change; or \(lastResort)"
         case .irreversible where verdict.blockers.allSatisfy(\.obstacle.isOfLaterChange):
             "nothing was undone: use --repair, which keeps the later changes, or select them, too"
+        case .irreversible where verdict.blockers.allSatisfy(\.obstacle.isOfUnknownChange):
+            "nothing was undone: use SQL output or --repair, which compare the rows; or add --trust-values if you know that these rows "
+                + "and their tables have not changed since"
         case .irreversible where isOfErrant:
             "nothing was undone: follow any advice in the messages above, for example to add a binlog file; otherwise \(lastResort)"
         case .irreversible:

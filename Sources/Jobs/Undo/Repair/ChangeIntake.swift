@@ -7,6 +7,8 @@ final class ChangeIntake {
         case wanted
         /// An earlier run has undone it.
         case remembered
+        /// Rollback SQL has undone it.
+        case rolledBack
         /// A trigger has made it, and it stays.
         case ofTrigger
         /// It has changed no chosen column, or an earlier pass has dealt with it.
@@ -29,7 +31,7 @@ final class ChangeIntake {
     private let families: Families?
     private var columns: [TableName: Columns] = [:]
     private var transaction: (number: UInt64, name: UInt64) = (0, 0)
-    /// How many deleted rows without a key were counted against equal ones that were inserted since.
+    /// How many changes of rows without a key were counted against later changes of equal rows.
     private var equalRows: [Chain: Int32] = [:]
     private var lastStamp: (value: [UInt8], time: UInt32, offset: Int64?)?
     private var number = 0
@@ -73,8 +75,9 @@ final class ChangeIntake {
         let wasUndone = try memory.take(change.digest, of: transaction.name)
         let changed = change.changed
         // Each pass takes the same from the memory, in the same order.
-        let outcome = wasUndone ? .remembered : try limit(&change)
-        if outcome != .unwanted { try context.later.follow(change, wasUndone: wasUndone) }
+        let isRolledBack = try context.rollbacks?.cancels(change, images) ?? false
+        let outcome = wasUndone ? .remembered : isRolledBack ? .rolledBack : try limit(&change)
+        if outcome != .unwanted { try context.later.follow(change, wasUndone: wasUndone || isRolledBack) }
         guard outcome == .wanted else { return isDue ? outcome : .unwanted }
         if change.table.layout.hasKey, !changed.isEmpty { addStamps(to: &change, whichChanged: changed, images) }
         if !memory.isEmpty {
@@ -165,12 +168,11 @@ final class ChangeIntake {
 
     // MARK: - Rows without a key
 
-    /// Somebody may have put a deleted row back by hand, or the application may have inserted an equal one. Only a person can tell.
+    /// Somebody may have undone the change by hand, or the application may have inserted or deleted an equal row. Only a person can tell.
     private func countEqualRows(_ change: inout RowChanges.Change) throws(ToolError) {
-        guard change.after == nil, !context.settings.overwrites,
-            equalRows[change.key, default: 0] < (try context.later.equalRows(after: change))
-        else { return }
-        equalRows[change.key, default: 0] += 1
-        change.obstacle = .equalRow
+        let key = change.after == nil ? change.key : Chain(low: ~change.key.low, high: change.key.high)
+        guard !context.settings.overwrites, equalRows[key, default: 0] < (try context.later.equalRows(after: change)) else { return }
+        equalRows[key, default: 0] += 1
+        change.obstacle = change.after == nil ? .equalRow : .goneWithoutKey
     }
 }

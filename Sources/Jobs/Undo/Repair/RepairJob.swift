@@ -43,13 +43,18 @@ final class RepairJob: PlannedJob {
                 .usage, file: "--gtid", "the set contains transactions of an earlier repair, which can only be reverted without filters",
                 hint: "omit the table, row and column filters")
         }
-        let summary = try undo.summary(plan)
+        var summary = try undo.summary(plan)
         let names = try undo.names(in: plan)
         try settings.columns.check(against: summary.tables)
         var tables = try TargetTables(summary, of: plan, on: target, settings.triggers, ignoresCascades: undo.ignoresCascades)
         tables.guardsForeignKeys = true
         tables.findStampsByName()
-        summary.joinStatements(where: tables.undoesTriggerChanges)
+        if !plan.takesRunBack, tables.undoesTriggerChanges(among: Set(summary.tables.keys)) {
+            summary = try undo.summary(plan, joining: tables.undoesTriggerChanges)
+        }
+        var settings = settings
+        // Such a transaction does not fit into a part, and nothing of it may stay if one of its rows conflicts.
+        if !summary.jointTransactions.isEmpty { settings.partRows = nil }
         if let reason = try RunProgress.lackingPrivileges(on: target) { tables.block(reason) }
         if !undo.trustsValues {
             for reason in try HistoryCheck(undo, plan, summary, tables, on: target).obstaclesToRepair(names) { tables.block(reason) }
@@ -61,12 +66,13 @@ final class RepairJob: PlannedJob {
         replicas = try ReplicaLag(settings.replicas, passwordFile: undo.passwordFile, logLine: logLine)
         context = RepairParts.Context(
             target: target, settings: settings, tables: tables, summary: summary, names: names, later: later.changes, places: later.places,
+            rollbacks: later.rollbacks,
             keepsTransactionsWhole: !plan.takesRunBack, temporaryFolder: undo.temporaryFolder, logLine: logLine)
     }
 
     private static func laterChanges(
         _ undo: UndoEngine, _ plan: Plan, _ tables: TargetTables, _ choice: ColumnChoice, on target: Target
-    ) throws(ToolError) -> (changes: LaterChanges, places: TransactionNames.Places) {
+    ) throws(ToolError) -> (changes: LaterChanges, places: TransactionNames.Places, rollbacks: ScriptRollbacks?) {
         var (unfiltered, kept) = (undo, plan)
         unfiltered.rows = RowFilter()
         // The filters for rows also keep changes inside the selected transactions.
@@ -88,7 +94,10 @@ final class RepairJob: PlannedJob {
                 })
         }
         let memory = try UndoMemory(of: TransactionNames(), later: keptNames, on: target, temporaryFolder: undo.temporaryFolder)
-        let output = ChangeOutput(tables.tables) { (change, columns) throws(ToolError) in
+        let rollbacks = try ScriptRollbacks(undo, plan, tables.tables, on: target)
+        let changes = RowChanges()
+        let output = ChangeOutput(tables.tables, in: changes) { (change, columns) throws(ToolError) in
+            if try rollbacks?.cancels(change, changes.images) == true { return }
             // A change that was undone is not in the way of an earlier one.
             var columns = columns
             if !memory.isEmpty {
@@ -101,7 +110,7 @@ final class RepairJob: PlannedJob {
             try later.keep(change, columns: columns, at: change.source.place?.order ?? 0)
         }
         try unfiltered.walk(kept, output)
-        return (later, TransactionNames.Places([keptNames]))
+        return (later, TransactionNames.Places([keptNames]), rollbacks)
     }
 
     func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
@@ -154,7 +163,8 @@ final class RepairJob: PlannedJob {
         let value = (try? RepairCommandLine.value(ofGTIDs: gtids, temporaryFolder: undo.temporaryFolder)) ?? gtids
         let login = undo.passwordFile.map { ["--password-file", $0] } ?? []
         // The parts of a repair do not show where its small transactions end, so those are taken back with their whole part.
-        let isWhole = context.keepsTransactionsWhole && !context.summary.smallTransactions.isEmpty
+        let isWhole =
+            context.keepsTransactionsWhole && !(context.summary.smallTransactions.isEmpty && context.summary.jointTransactions.isEmpty)
         let way = context.settings.triggers == .fire ? ["--triggers", "fire"] : isWhole ? ["--whole-rows"] : []
         return [
             "To revert this repair:",

@@ -18,6 +18,8 @@ final class RepairParts: UndoSchedule {
         let names: TransactionNames
         let later: LaterChanges
         let places: TransactionNames.Places
+        /// Nil if no rollback SQL has run since.
+        let rollbacks: ScriptRollbacks?
         /// Whether small transactions are undone whole. Those of a repair that is taken back are arbitrary parts.
         let keepsTransactionsWhole: Bool
         let temporaryFolder: String
@@ -62,6 +64,8 @@ final class RepairParts: UndoSchedule {
     private var isCounted = false
     /// Whether the one transaction of `--part-rows all` has undone something.
     private var hasOpenChanges = false
+    /// The first conflict in one of ``PlanSummary/jointTransactions``.
+    private var jointConflict: String?
 
     init(_ context: Context, _ memory: UndoMemory, _ families: Families?, writing: Writing?) throws(ToolError) {
         self.context = context
@@ -108,6 +112,7 @@ final class RepairParts: UndoSchedule {
         switch try intake.take(&changes[changes.all.count - 1], changes.images) {
         case .wanted: return
         case .remembered: counts.remembered += 1
+        case .rolledBack: counts.rolledBack += 1
         case .ofTrigger: counts.ofTriggers += 1
         case .unwanted: break
         }
@@ -123,11 +128,26 @@ final class RepairParts: UndoSchedule {
             if range.upperBound < undoer.changes.all.count { undoer.resume(from: start) } else { undoer.removeAll() }
         }
         guard !range.isEmpty else { return }
-        guard let writing else { return try preview(range) }
+        guard let writing else {
+            try preview(range)
+            return try checkJointTransactions()
+        }
         if !isOneTransaction { writing.replicas.wait() }
         let began = Deadline.now
         try repair(range, writing)
         size.take(rows: range.count, in: Deadline.now - began, roundTrip: roundTrip, commit: commitTime)
+        try checkJointTransactions()
+    }
+
+    /// Rolls the whole repair back after a ``jointConflict``. It would otherwise take back what a trigger has added to a sum for a row that
+    /// it skips, or repair rows without their sum.
+    private func checkJointTransactions() throws(ToolError) {
+        guard let jointConflict else { return }
+        try target.rollBack()
+        throw ToolError(
+            .conflict, file: target.name,
+            "nothing was changed: triggers wrote other rows in the same transaction as \(jointConflict), so that row cannot be skipped",
+            hint: "add --triggers fire, which keeps what the triggers wrote and fires them for the repaired rows")
     }
 
     func finish() throws(ToolError) { try flush() }
@@ -165,6 +185,9 @@ final class RepairParts: UndoSchedule {
             }
             guard reason != .postponed else { return try intake.postpone(change) }
             counts.conflicts += 1
+            if jointConflict == nil, context.summary.jointTransactions.contains(change.source.transaction) {
+                jointConflict = "\(change.table.layout.name.quoted), \(undoer.shownKey(of: index)) (\(reason))"
+            }
             if reason == .changed || reason == .equalRow { counts.overwritable += 1 }
         }
     }
@@ -192,7 +215,7 @@ final class RepairParts: UndoSchedule {
     private func preview(_ range: Range<Int>) throws(ToolError) {
         try judge(range, lock: .none)
         // The server does not show yet what the undoing of a later part will make of a row.
-        let hasEarlierParts = context.summary.statementCount > 1
+        let hasEarlierParts = context.summary.statementCount > 1 || !context.summary.jointTransactions.isEmpty
         for index in range {
             var verdict = undoer[index].verdict
             if hasEarlierParts, [nil, .changed, .gone, .keyTaken].contains(verdict.reason), undoer.changes[index].laterOrder == nil,
@@ -247,7 +270,9 @@ final class RepairParts: UndoSchedule {
             // After some errors the server has rolled back the whole transaction, with its savepoint.
             throw ToolError(
                 .failure, file: target.name, "the transaction was rolled back: \(cause.conflictText)",
-                hint: "nothing was changed; without --part-rows all, a row that fails is skipped and listed as a conflict")
+                hint: context.summary.jointTransactions.isEmpty
+                    ? "nothing was changed; without --part-rows all, a row that fails is skipped and listed as a conflict"
+                    : "nothing was changed; run the command again, or add --triggers fire, which commits in batches")
         }
     }
 

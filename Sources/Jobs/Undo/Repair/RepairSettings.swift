@@ -26,6 +26,8 @@ struct RepairCounts {
     var alreadyOld: UInt64 = 0
     /// An earlier run has undone the change.
     var remembered: UInt64 = 0
+    /// Rollback SQL has undone the change.
+    var rolledBack: UInt64 = 0
     var overwritten: UInt64 = 0
     /// A trigger has made the change, and it stays.
     var ofTriggers: UInt64 = 0

@@ -9,6 +9,7 @@ enum RepairText {
             (counts.changedElsewhere, "changed later, in other columns", "will be repaired; those columns are kept"),
             (counts.alreadyOld, "already at the old values", "nothing to do"),
             (counts.remembered, "undone by an earlier run", "nothing to do"),
+            (counts.rolledBack, "undone by rollback SQL", "nothing to do"),
             (counts.ofTriggers, "written by triggers", "will be kept"),
             (counts.overwritten, "changed later", "will be overwritten and listed in a file"),
             (counts.conflicts, "in conflict with a later change", "will be skipped and listed in a file"),
@@ -43,6 +44,7 @@ enum RepairText {
         var parts = ["Repaired and verified: \(counts.repaired.counting("row"))."]
         if counts.alreadyOld > 0 { parts.append("Already at the old values: \(counts.alreadyOld.grouped).") }
         if counts.remembered > 0 { parts.append("Undone by an earlier run: \(counts.remembered.grouped).") }
+        if counts.rolledBack > 0 { parts.append("Undone by rollback SQL: \(counts.rolledBack.grouped).") }
         if counts.ofTriggers > 0 { parts.append("Written by triggers, and kept: \(counts.ofTriggers.grouped).") }
         var lines = [parts.joined(separator: " ")]
         if counts.remembered > 0, counts.repaired + counts.conflicts == 0 {

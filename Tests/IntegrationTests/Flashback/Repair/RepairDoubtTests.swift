@@ -10,6 +10,7 @@ extension IntegrationTests.FlashbackAfterWrites {
         let server = RepairedServer(mysql)
         await server.check([
             "tables that the user cannot see": server.refusesHiddenTables,
+            "a dropped key to a unique column": server.refusesDroppedKey,
             "a later TRUNCATE": server.refusesAfterTruncate,
             "later statements": server.refusesLaterStatements,
             "a target without the accident": { try await server.refusesTargetWithoutAccident(on: mysql) },
@@ -62,7 +63,24 @@ extension RepairedServer {
                 #expect(errors.contains(reason) && errors.contains("GRANT SELECT ON *.*") && !errors.contains("--schema"), "\(errors)")
             }
         }
-        try await expect("SELECT id FROM t; SELECT id FROM hidden.child; DROP DATABASE hidden", ["3", "4", "8"])
+        try await expect("SELECT id FROM t; SELECT id FROM hidden.child", ["3", "4", "8"])
+        try await narrow.undo(deletion, .repair, ["--ignore-cascades"])
+        try await narrow.undo(update, .apply, ["--ignore-cascades"])
+        try await narrow.undo(insertion, .repair, ["--ignore-cascades"], expecting: 3)
+        try await expect("SELECT id FROM t; SELECT id FROM hidden.child; DROP DATABASE hidden", ["1", "2", "3", "8"])
+    }
+
+    fileprivate func refusesDroppedKey() async throws {
+        try await begin(
+            with: """
+                \(Self.items(1)); ALTER TABLE t ADD UNIQUE (price);
+                CREATE TABLE c (price INT, CONSTRAINT fk FOREIGN KEY (price) REFERENCES t (price) ON UPDATE CASCADE); INSERT INTO c VALUES (10)
+                """)
+        let (price, stock) = (try await commit("UPDATE t SET price=0"), try await commit("UPDATE t SET stock=0"))
+        try await run("ALTER TABLE c DROP FOREIGN KEY fk")
+        #expect(try await undo(price, expecting: 3).errors.contains("dropped later"))
+        try await undo(stock)
+        try await expect("SELECT * FROM t; SELECT * FROM c", ["1 0 5", "0"])
     }
 
     fileprivate func refusesAfterTruncate() async throws {

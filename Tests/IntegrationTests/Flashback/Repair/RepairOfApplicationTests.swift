@@ -16,7 +16,8 @@ extension IntegrationTests {
                 "half of a transfer": server.offersRestOfTransfer, "a condition for the parent": server.asksAboutChildrenOfCondition,
                 "a column and keys": server.followsNoKeptKey, "a column in the second run": server.remembersOldColumn,
                 "a minimal image": server.namesRowImage, "cascades that are not logged": server.ignoresCascades,
-                "a job that still writes": server.looksAgain,
+                "a job that still writes": server.looksAgain, "a last check that fails": server.reportsFailedCheck,
+                "a schema change that begins meanwhile": server.reportsLateSchemaChange,
                 "whole rows": server.undoesWholeRows, "harmless statements": server.passesHarmlessStatements,
                 "privileges": server.checksPrivileges, "a purged binlog": server.namesBeginning,
             ])
@@ -191,6 +192,33 @@ extension RepairedServer {
         }
         #expect(text.contains("Not repaired: 2 later transactions"), "\(text)")
         try await expect("SELECT id FROM t WHERE price=0", ["13", "14"])
+    }
+
+    /// The account loses its access to the binlog before the last answer.
+    fileprivate func reportsFailedCheck() async throws {
+        try await begin(with: "\(Self.items(20)); CREATE USER brief@'127.0.0.1'; GRANT ALL ON *.* TO brief@'127.0.0.1'")
+        var brief = self
+        brief.url = url.replacing("root@", with: "brief@")
+        let since = try await sinceNow()
+        try await run("UPDATE t SET price=0")
+        var statements = ["REVOKE REPLICATION SLAVE ON *.* FROM brief@'127.0.0.1'", "DO 0"]
+        let text = try await brief.repair(since, answers: ["1", "y"], expecting: 5) { try await run(statements.removeLast()) }
+        #expect(text.contains("failed to check for newer transactions"), "\(text)")
+        try await expect("SELECT COUNT(*) FROM t WHERE price=0", ["0"])
+    }
+
+    fileprivate func reportsLateSchemaChange() async throws {
+        try await begin(with: "\(Self.items(1)); CREATE TRIGGER quiet AFTER UPDATE ON t FOR EACH ROW SET @fired=1")
+        let accident = try await commit("UPDATE t SET price=0")
+        let text = try await repair(["--gtid", accident], answers: ["y"], expecting: 5) {
+            try await run(
+                """
+                CREATE TABLE _t_new LIKE t; INSERT INTO _t_new SELECT * FROM t;
+                CREATE TRIGGER pt_osc_fb_t_upd AFTER UPDATE ON t FOR EACH ROW REPLACE INTO _t_new VALUES (NEW.id, NEW.price, NEW.stock)
+                """)
+        }
+        #expect(text.contains("restart the schema change"), "\(text)")
+        try await expect("SELECT price FROM t; SELECT price FROM _t_new", ["10", "0"])
     }
 
     fileprivate func undoesWholeRows() async throws {

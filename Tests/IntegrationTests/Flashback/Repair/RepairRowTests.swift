@@ -22,15 +22,22 @@ extension IntegrationTests {
                 "a deleted parent": server.insertsNoOrphan,
                 "a trigger of another statement": server.ignoresOtherTriggers,
                 "triggers": server.firesNoTrigger,
+                "a sum of a large statement": server.keepsSumOfLargeStatement,
+                "after rollback SQL": { try await server.continuesAfterScript { try await mysql.query(contentsOf: $0) } },
+                "other reversals": { try await server.trustsOnlyScripts { try await mysql.query(contentsOf: $0) } },
             ])
         }
 
         @Test("on MariaDB, later writes stay and no trigger fires")
         func mariaDB() async throws {
-            let server = try await RepairedServer(try await MariaDBServer.start("repair", options: ["--binlog-format=ROW"]))
+            let mariaDB = try await MariaDBServer.start("repair", options: ["--binlog-format=ROW"])
+            let server = try await RepairedServer(mariaDB)
             await server.check([
                 "an UPDATE": server.undoesUpdate, "triggers": server.firesNoTrigger, "the printed GTIDs": server.printsOwnGTIDs,
                 "later statements": server.refusesLaterStatements,
+                "after rollback SQL": {
+                    try await server.continuesAfterScript { try await mariaDB.query(try String(contentsOfFile: $0, encoding: .utf8)) }
+                },
             ])
         }
     }

@@ -15,7 +15,8 @@ struct RepairScope {
     private(set) var isWidened = false
     private let choice: Choice
     private let log: ExaminedLog
-    private let server: Target
+    /// Nil for SQL and binlog output.
+    private let server: Target?
     private let dialogue: Dialogue
     /// The changes that are undone, and all changes of their transactions.
     private var chosen: ChangeTotals
@@ -27,7 +28,7 @@ struct RepairScope {
 
     /// Reads what the chosen transactions have changed besides.
     init(
-        _ choice: Choice, in log: ExaminedLog, _ settings: RepairSettings, _ command: RepairCommandLine, on server: Target,
+        _ choice: Choice, in log: ExaminedLog, _ settings: RepairSettings, _ command: RepairCommandLine, on server: Target?,
         _ dialogue: Dialogue
     )
         throws(ToolError)
@@ -118,7 +119,7 @@ struct RepairScope {
             return word.isEmpty ? usually : ["y": true, "yes": true, "n": false, "no": false][word]
         }
         guard let answer else { throw RepairJob.declined }
-        try server.reconnectIfLost()
+        try server?.reconnectIfLost()
         return answer
     }
 
@@ -142,7 +143,7 @@ struct RepairScope {
         for part in chosen.parts {
             let table = today(part.kind.table)
             var columns = part.kind.columns.filter { !limited.wants($0, of: table) && !Stamp.isUsualName($0) }
-            if !columns.isEmpty {
+            if !columns.isEmpty, let server {
                 let maintained = try TargetTables.columns(of: table, on: server).filter(\.isMaintained).map(\.name)
                 columns.removeAll(where: maintained.contains)
             }
@@ -189,7 +190,7 @@ struct RepairScope {
             ? "use \(widened(by: rest.parts).options.map(ShellText.word).joined(separator: " "))"
             : "select the transactions with --gtid alone"
         throw ToolError(
-            .usage, file: "--repair", "the filters exclude \(rest.kind): \(Self.names(of: rest.parts))",
+            .usage, file: server == nil ? "the selection" : "--repair", "the filters exclude \(rest.kind): \(Self.names(of: rest.parts))",
             hint: "\(way) to undo these changes too, or add --exclude-rest to keep them")
     }
 
@@ -243,13 +244,17 @@ struct RepairScope {
     /// Leaves out what the triggers of the chosen tables have written, if a repair keeps that even without a filter.
     private func withoutAuditTrails(_ parts: [Part]) throws(ToolError) -> [Part] {
         guard !parts.isEmpty, settings.triggers != .undo else { return parts }
+        let changed = settings.triggers == .fire ? [] : all.parts.filter { $0.kind.statement != "INSERT" }.map(\.kind.table)
+        guard let server else {
+            let kept = try TriggerWrites.tables(in: log, whole)
+            return parts.filter { !kept.contains($0.kind.table) || changed.contains($0.kind.table) }
+        }
         var kept: Set<TableName> = []
         for part in chosen.parts {
             for trigger in try TableTrigger.all(of: today(part.kind.table), on: server) where trigger.event == part.kind.statement {
                 kept.formUnion(settings.triggers == .fire ? trigger.written : trigger.inserted)
             }
         }
-        let changed = settings.triggers == .fire ? [] : all.parts.filter { $0.kind.statement != "INSERT" }.map(\.kind.table)
         return parts.filter { !kept.contains(today($0.kind.table).lowercased) || changed.contains($0.kind.table) }
     }
 
@@ -271,7 +276,7 @@ struct RepairScope {
                 && (part.kind.statement != "UPDATE" || columns.contains(where: part.kind.columns.contains))
         }
         func refers(_ child: Part, to parent: Part) -> Bool {
-            server.definitions.tables.contains { table in
+            (server?.definitions.tables ?? []).contains { table in
                 table.foreignKeys.contains {
                     touches(child, table.database, table.name, $0.columns)
                         && touches(parent, $0.parentDatabase, $0.parentTable, $0.parentColumns)
