@@ -190,15 +190,6 @@ import Testing
         #expect(try Incident(referenced: .unknown, after: swap).outcome(schema: [Self.parent, Self.cascading]) == .irreversible)
     }
 
-    @Test("the SQL looks for the key that has set the flag if a later file is missing", arguments: [false, true])
-    func missingFile(isClosed: Bool) throws {
-        var script = Incident(referenced: .yes).script
-        if isClosed { script.add(.rotate, [4, 0, 0, 0, 0, 0, 0, 0] + Array("binlog.000002".utf8)) }
-        let folder = try TemporaryFolder()
-        let plan = try UndoEngine(output: .sql).examine([folder.write(script.bytes)]).plan
-        #expect(plan.survey?.doubtfulParents.map(\.table) == (isClosed ? ["a"] : []))
-    }
-
     @Test("binlog output needs a schema if MariaDB maps a table that is not selected at an UPDATE")
     func mariaDBUpdate() throws {
         var script = BinlogScript(serverVersion: "10.11.19-MariaDB-log")

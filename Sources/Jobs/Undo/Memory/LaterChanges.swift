@@ -15,10 +15,12 @@ final class LaterChanges {
     private static let deletion: UInt64 = 3
     /// The pseudo-column for a selected change that has made a key free. A later INSERT or DELETE of that key is that of another row.
     private static let release: UInt64 = 4
-    /// The pseudo-columns that count how many equal rows of a table without a key were added and removed. They do not cancel each other:
-    /// the undo of an INSERT and of a DELETE of one row has both.
+    /// The pseudo-columns that count how many equal rows of a table without a key were added and removed.
     private static let additions: UInt64 = 0
     private static let removals: UInt64 = .max
+    /// The pseudo-columns for such a row that a selected change has added or removed.
+    private static let selectedAddition: UInt64 = .max - 1
+    private static let selectedRemoval: UInt64 = .max - 2
     /// The pseudo-column from which the places of selected changes count.
     private static let selection: UInt64 = 5
 
@@ -91,11 +93,26 @@ final class LaterChanges {
         return try order(change.key, Self.release, after: place) == nil
     }
 
+    /// Records a selected change of a row without a key, after all changes that are kept.
+    func selectWithoutKey(_ change: RowChanges.Change) throws(ToolError) {
+        if change.after != nil, try count(change.key, Self.additions) > 0 { try record(change.key, Self.selectedAddition, at: 0) }
+        if change.before != nil, try count(change.oldKey, Self.removals) > 0 { try record(change.oldKey, Self.selectedRemoval, at: 0) }
+    }
+
+    private func count(_ row: Chain, _ column: UInt64) throws(ToolError) -> Int32 { try table.find(Self.key(row, column))?.rowDelta ?? 0 }
+
     /// For a row without a key: how many equal rows kept changes have added after its DELETE, or removed after another change.
+    ///
+    /// Additions and removals cancel each other, unless the selection has both, too. They may then be the undo of these two changes.
     func equalRows(after change: RowChanges.Change) throws(ToolError) -> Int32 {
-        let (last, count) = change.after == nil ? (Self.anyColumn, Self.additions) : (Self.deletion, Self.removals)
+        let (last, same, opposite, selectedOpposite) =
+            change.after == nil
+            ? (Self.anyColumn, Self.additions, Self.removals, Self.selectedAddition)
+            : (Self.deletion, Self.removals, Self.additions, Self.selectedRemoval)
         guard try order(change.key, last, after: change.source.place?.order ?? 0) != nil else { return 0 }
-        return try table.find(Self.key(change.key, count))?.rowDelta ?? 0
+        let found = try count(change.key, same)
+        guard try table.find(Self.key(change.key, selectedOpposite)) == nil else { return found }
+        return try found - count(change.key, opposite)
     }
 
     /// Takes a selected change. If it has changed a key, the later changes of its row also count under the old key, for earlier ones.

@@ -13,8 +13,6 @@ struct Plan {
     var laterStatements: [TableName: String] = [:]
     /// With a target: the places in the log of the kept row events that rollback SQL may have written.
     var scriptEvents: RangeSet<UInt64> = RangeSet()
-    /// Whether a binlog file after the first input is missing, so that its statements are unknown.
-    var lacksLaterFiles: Bool = false
     /// Whether the filters may select only some row changes of a transaction.
     var maySplitTransactions: Bool = false
     /// If rows are written to a target: the undoing statements (INSERT, UPDATE or DELETE) that need a value which SQL cannot create. The keys

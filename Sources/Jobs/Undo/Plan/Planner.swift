@@ -203,7 +203,6 @@ struct Planner: ~Copyable {
         plan.references.end(schema?.history ?? definitions.history)
         for warning in keptStatements.warnings { verdict.warn(warning) }
         if options.mustBeTail { checkTail(order) }
-        plan.lacksLaterFiles = definitionGap != nil || schema?.lacksLaterFiles == true
         guard !undone.isEmpty else { return }
         guard !writesBinlog else {
             guard options.needsLaterRows, let next = order.nextFile, let path = plan.inputs.last?.path else { return }

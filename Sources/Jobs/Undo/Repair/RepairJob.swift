@@ -110,6 +110,12 @@ final class RepairJob: PlannedJob {
             try later.keep(change, columns: columns, at: change.source.place?.order ?? 0)
         }
         try unfiltered.walk(kept, output)
+        if case let keyless = tables.tables.filter({ !$0.value.hasKey }), !keyless.isEmpty, capacity > 0 {
+            let selected = ChangeOutput(keyless) { (change, _) throws(ToolError) in
+                if !change.table.layout.hasKey { try later.selectWithoutKey(change) }
+            }
+            try undo.walk(plan, selected)
+        }
         return (later, TransactionNames.Places([keptNames]), rollbacks)
     }
 

@@ -49,7 +49,6 @@ extension SchemaStore {
                 return follow(sources, selecting: rows, maxLaterBytes: maxLaterBytes, meter: meter, logLine: logLine)
             }
         } else if let gap = walk.end().gap {
-            lacksLaterFiles = true
             logLine("\(gap): if tables were altered there, values may get the wrong columns; put that binlog file in the input's directory")
         }
         monitor.locked { log = walk.log }

@@ -38,8 +38,6 @@ package final class SchemaStore: @unchecked Sendable {  // After the log is foll
     private(set) var isPartial = false
     /// Nil if the statements up to the time of the schema are known, or if it is not from ``server``.
     var unread: UnreadLog?
-    /// Whether the schema is from a file, and binlog files after the first input are missing.
-    package internal(set) var lacksLaterFiles: Bool = false
     /// What the user has said about the tables of the log. Set it before the log is read.
     package var hints = TableHints()
     /// The new names of databases.

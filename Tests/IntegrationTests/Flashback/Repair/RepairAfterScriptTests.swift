@@ -48,6 +48,11 @@ extension RepairedServer {
         try await undo(insertion, expecting: 5)
         try await expect("SELECT v FROM k", ["1"])
 
+        let pair = try await [commit("INSERT INTO k VALUES (7)"), commit("DELETE FROM k WHERE v=7")].joined(separator: ",")
+        try await run("INSERT INTO k VALUES (7); DELETE FROM k WHERE v=7")
+        try await undo(pair, expecting: 5)
+        try await expect("SELECT v FROM k", ["1"])
+
         // A second script takes the first one back.
         try await begin(with: Self.items(1))
         let accident = try await commit("UPDATE t SET price=0")
