@@ -201,7 +201,7 @@ struct ForeignKeyChecks {
     var keepsLaterRows = false
     /// Whether MariaDB wrote the rows, and statements with changes by foreign keys are therefore not undone.
     var isMariaDB = false
-    /// Whether the server must check that a row which is inserted again has its parent.
+    /// Whether the server must check that a row which is inserted again, or gets its old values, has its parent.
     var checksParents: Bool = false
 
     /// Whether foreign keys must be checked to undo the rows of an event.
@@ -214,7 +214,7 @@ struct ForeignKeyChecks {
         guard !event.flags.contains(.noForeignKeyChecks) else { return false }
         if event.action == .insert { return keepsLaterRows }
         if event.action == .delete { return checksParents }
-        return !isMariaDB && !event.flags.contains(.showsCascades)
+        return checksParents || !isMariaDB && !event.flags.contains(.showsCascades)
     }
 }
 

@@ -177,7 +177,10 @@ struct AlteredBatch {
     private var options: [String] {
         // Without a server to ask, flashback cannot know that `T1` is the table `t1`.
         let letterCase = setting.hasLowerCaseNames ? ["--lower-case-table-names=1"] : []
-        return ["--output", way.isByName ? "sql" : "binlog"] + (way.hasSchema ? ["--schema", server.url] : letterCase) + zoneOptions
+        // The tables have no foreign keys, which MariaDB's binlog does not show.
+        let keys = way == .binlog && !server.tested.isMySQL ? ["--ignore-cascades"] : []
+        let schema = way.hasSchema ? ["--schema", server.url] : letterCase + keys
+        return ["--output", way.isByName ? "sql" : "binlog"] + schema + zoneOptions
     }
 
     /// With a schema, flashback takes the server's zone by itself. Without one, it takes UTC.

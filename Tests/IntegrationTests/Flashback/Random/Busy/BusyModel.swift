@@ -67,7 +67,11 @@ struct BusyModel {
 
     /// Whether the undo's own statements may change children. Only `--repair` can look for them.
     private func mayCascadeAgain(for form: BusyForm) -> Bool {
-        (form == .sql || !later.isEmpty) && reachesChildren(for: form) { $0.undoEvent == .delete }
+        // MariaDB's binlog does not show whether a table has children.
+        if test.server == .mariadb, form == .binlog, !test.hasSchema, !later.isEmpty, mistakes.contains(where: { $0.event == .insert }) {
+            return true
+        }
+        return (form == .sql || !later.isEmpty) && reachesChildren(for: form) { $0.undoEvent == .delete }
     }
 
     private func reachesChildren(for form: BusyForm, deletes: (BusyChange) -> Bool) -> Bool {
