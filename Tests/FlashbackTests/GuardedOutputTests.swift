@@ -32,8 +32,32 @@ import Testing
         // A transaction has as many statements as a plain one, and its comment follows the commit.
         let first = try #require(lines.firstIndex { $0.hasPrefix("DELETE") })
         #expect(lines[first - 1].hasSuffix(",autocommit=0;") && lines[first + 1].hasPrefix("SET autocommit=IF(ROW_COUNT()>0,'ON',"))
-        #expect(lines[first + 2].hasPrefix("-- undone above: 1 row") && lines[first + 3] == lines[first - 1])
+        #expect(lines[first + 1].contains("; -- undone above: 1 row") && lines[first + 2] == lines[first - 1])
         #expect(!text.contains("Unknown whether"))
+    }
+
+    @Test("a column that only a later row of the UPDATE has changed is restored", arguments: [0, 2])
+    func laterColumn(column: Int) throws {
+        var script = BinlogScript()
+        var changed: [UInt8] = [2, 0, 5]
+        changed[column] = 9
+        Self.add(.updateRows, [[1, 10, 5], [1, 0, 5], [2, 20, 5], changed], to: &script)
+        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        #expect(text.contains(column == 0 ? "SET `id`=2, `price`=20 WHERE" : "SET `price`=20, `stock`=5 WHERE"))
+    }
+
+    @Test("all rows of a large transaction that cannot roll back are checked before the first one is changed")
+    func lockedTransaction() throws {
+        var script = BinlogScript()
+        script.begin()
+        script.table(1, "a", columns: 3, names: ["id", "price", "stock"], key: [0, 1])
+        for id in UInt8(0)..<120 { script.rows(.writeRows, 1, isLast: id == 119, columnCount: 3, (0..<120).map { [id, $0, 5] }) }
+        script.query("COMMIT")
+        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        let kinds = text.split(separator: "\n").compactMap { line in
+            ["LOCK", "SET @kingbus_ok=@kingbus_ok AND ROW_COUNT()=0 AND (SELECT", "/*! DELETE", "UNLOCK"].firstIndex { line.hasPrefix($0) }
+        }
+        #expect(kinds == [0] + Array(repeating: 1, count: 120 * 120) + Array(repeating: 2, count: 120 * 120) + [3])
     }
 
     @Test(

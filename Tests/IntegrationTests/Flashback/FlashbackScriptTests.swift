@@ -13,6 +13,9 @@ extension IntegrationTests {
             try await server.run(ScriptBench.accounts)
             try await bench.comparesRows()
             try await bench.checksColumns()
+            try await bench.checksValues()
+            try await bench.locksTables()
+            try await bench.runsOnce()
             try await bench.checksTriggers()
             try await bench.checksForeignKeys()
             try await bench.survivesClients()
@@ -43,7 +46,7 @@ private struct ScriptBench {
     private func rows() async throws -> String {
         var rows: [[String]] = []
         for table in try await server.query("SHOW TABLES FROM g").reversed() {
-            rows += try await server.query("SELECT * FROM g.\(table[0])")
+            rows += try await server.query("SELECT * FROM g.\(table[0]) ORDER BY 1")
         }
         return rows.map { $0.joined(separator: " ") }.joined(separator: ";")
     }
@@ -87,10 +90,23 @@ private struct ScriptBench {
             items, "UPDATE t SET stock=0 WHERE id=2; UPDATE t SET price=0; INSERT INTO t VALUES (3, 3, 3)",
             later: "UPDATE t SET price=25 WHERE id=1", stop: "'1 transaction(s) undone. The next one \(conflict)", rows: "1 25 5;2 0 0")
         try await undo(items, "DELETE FROM t", later: "INSERT INTO t VALUES (1, 1, 1)", stop: "Duplicate entry")
+        // Inserted rows are deleted in groups.
+        let many = "INSERT INTO t VALUES " + (3...43).map { "(\($0), 1, 1)" }.joined(separator: ", ")
+        try await undo(items, many)
+        for id in [3, 42, 43] { try await undo(items, many, later: "UPDATE t SET stock=0 WHERE id=\(id)", stop: conflict) }
         for key in ["PRIMARY KEY", ""] {
             let texts = "CREATE TABLE t (id INT \(key), s VARCHAR(9))"
             try await undo(texts, "INSERT INTO t VALUES (1, 'a')", later: "UPDATE t SET s='A'", stop: conflict)
         }
+        // Long values are compared by checksums. Both blobs end with their own CRC-32.
+        let long = "CREATE TABLE t (id INT PRIMARY KEY, s TEXT, b BLOB)"
+        func sealed(_ letter: String) -> String {
+            "CONCAT(REPEAT('\(letter)', 5001), REVERSE(UNHEX(LPAD(HEX(CRC32(REPEAT('\(letter)', 5001))), 8, '0'))))"
+        }
+        let insert = "INSERT INTO t VALUES (1, CONCAT(REPEAT('é', 100), 'a'), \(sealed("a")))"
+        try await undo(long, "\(insert); UPDATE t SET s=CONCAT('b', s)")
+        try await undo(long, insert, later: "UPDATE t SET s=REPLACE(s, 'a', 'A')", stop: conflict)
+        try await undo(long, insert, later: "UPDATE t SET b=\(sealed("b"))", stop: conflict)
         func times(_ onUpdate: String) -> String {
             "CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT, at DATETIME DEFAULT '2020-01-01' \(onUpdate)); "
                 + "INSERT INTO t (id, a, b) VALUES (1, 1, 1), (2, 2, 2)"
@@ -130,6 +146,75 @@ private struct ScriptBench {
         try await undo(generated, "UPDATE t SET a=2; UPDATE t SET b=2", stop: "Nothing was changed. This table has generated columns")
     }
 
+    func checksValues() async throws {
+        let altered = "Nothing was changed. This table was altered"
+        for type in ["FLOAT", "DOUBLE"] {
+            let table = "CREATE TABLE t (id INT PRIMARY KEY, f \(type)(8,3)); INSERT INTO t VALUES (1, 0.5), (2, -2.675), (3, 99999.1)"
+            try await undo(table, "DELETE FROM t")
+            for mistake in ["DELETE FROM t", "UPDATE t SET f=2"] {
+                try await undo(table, mistake, later: "ALTER TABLE t MODIFY f \(type)(8,2)", stop: altered)
+            }
+        }
+        // The empty label keeps the row out of strict mode.
+        let lenient =
+            "SET sql_mode=''; CREATE TABLE t (id INT PRIMARY KEY, e ENUM('a'), k ENUM('a','b'), s TEXT); "
+            + "INSERT INTO t VALUES (1, 'z', 'b', 'long')"
+        for change in ["s VARCHAR(2)", "k ENUM('a')"] {
+            try await undo(lenient, "DELETE FROM t", later: "ALTER TABLE t MODIFY \(change)", stop: "a value does not fit its column")
+        }
+        let (row, added) = ("INSERT INTO t VALUES (3, 3, 3)", "ALTER TABLE t ADD a INT, ADD b INT NOT NULL DEFAULT 7")
+        try await undo(Self.items, row, later: added, stop: "without comparing a new column")
+        try await undo(Self.items, row, later: "ALTER TABLE t ADD g INT AS (id+1)", rows: "1 10 5 2;2 20 5 3")
+        let options = ["--type", "insert", "--table", "g.t"]
+        try await undo(Self.items, "\(row); \(added)", options: options, rows: "1 10 5 NULL 7;2 20 5 NULL 7")
+        for column in ["a", "b"] {
+            try await undo(Self.items, "\(row); \(added)", later: "UPDATE t SET \(column)=1", options: options, stop: "a row was changed")
+        }
+    }
+
+    func locksTables() async throws {
+        func items(_ keys: String, _ engine: String = "MyISAM") -> String {
+            "CREATE TABLE t (id INT, s VARCHAR(9) \(keys)) ENGINE=\(engine); INSERT INTO t VALUES (1, 'a'), (2, '*/'), (3, '/*')"
+        }
+        let (keyed, conflict) = (items(", PRIMARY KEY (id)"), "0 transaction(s) undone. The next one is not, because a row was changed")
+        // Some statements change a row twice, or give its key to the next one.
+        let mistakes = """
+            INSERT INTO t VALUES (4, 'b'), (4, 'c') ON DUPLICATE KEY UPDATE s='d'; REPLACE INTO t VALUES (1, 'e'), (1, 'e');
+            UPDATE t SET id=id+1 ORDER BY id DESC; UPDATE t SET s='f' WHERE id=2; DELETE FROM t
+            """
+        for engine in ["MyISAM", "MEMORY"] + (server.tested.isMySQL ? [] : ["Aria"]) {
+            try await undo(items(", PRIMARY KEY (id)", engine), mistakes)
+        }
+        try await undo(items(""), mistakes)
+        // The conflict is in the row that is undone last.
+        try await undo(keyed, "UPDATE t SET s='x'", later: "UPDATE t SET s='y' WHERE id=1", stop: conflict)
+        try await undo(keyed, "DELETE FROM t", later: "INSERT INTO t VALUES (1, 'y')", stop: conflict)
+        try await undo(items(""), "INSERT INTO t VALUES (4, 'b'), (4, 'b')", later: "DELETE FROM t WHERE id=4 LIMIT 1", stop: conflict)
+        let unique = items(", PRIMARY KEY (id), UNIQUE (s)")
+        try await undo(unique, "DELETE FROM t", stop: "cannot roll back")
+        try await undo(unique, "UPDATE t SET id=id+10; INSERT INTO t VALUES (4, 'b'), (5, 'c')")
+        // The lock must not commit the half of the transaction before it.
+        try await undo(
+            "\(keyed); CREATE TABLE c (id INT PRIMARY KEY)", "DELETE FROM t; INSERT INTO c VALUES (1), (2)",
+            later: "DELETE FROM c WHERE id=1", stop: "is rolled back")
+        _ = try await prepare(keyed, "UPDATE t SET s='x' WHERE id=1", [])
+        let text = try String(contentsOfFile: script, encoding: .utf8)
+        let cut = try #require(text.ranges(of: " WHERE `id`").last).lowerBound
+        _ = try await server.output(of: folder.write(String(text[..<cut]), to: "cut.sql"), options: [])
+        #expect(try await rows() == "1 x;2 */;3 /*")
+    }
+
+    func runsOnce() async throws {
+        let table = "CREATE TABLE t (id INT, n INT); INSERT INTO t VALUES (1, 1), (2, 2), (2, 2)"
+        for mistake in ["DELETE FROM t", "UPDATE t SET n=0; DELETE FROM t", "DELETE FROM t ORDER BY id LIMIT 2"] {
+            try await undo(table, mistake)
+            let restored = try await rows()
+            #expect(try await server.output(of: script, options: ["--force"]).errors.contains("may have run before"))
+            #expect(try await rows() == restored)
+        }
+        try await undo(table, "DELETE FROM t; INSERT INTO t VALUES (1, 1)")
+    }
+
     func checksTriggers() async throws {
         let (items, trigger) = (Self.items, "CREATE TRIGGER sold BEFORE INSERT ON t FOR EACH ROW SET NEW.stock=0")
         try await undo(items, "DELETE FROM t", later: trigger, stop: "would fire again")
@@ -153,6 +238,7 @@ private struct ScriptBench {
             family, "BEGIN; \(parents); SET foreign_key_checks=0; INSERT INTO c VALUES (8, 3); COMMIT; UPDATE c SET p=3 WHERE id=7",
             options: ["--type", "insert"], stop: "has child rows")
         try await undo(family, "\(parents); \(child)", as: "reviewer")
+        try await undo(family, "SET foreign_key_checks=0; \(child); \(parents)")
         try await undo(Self.family(""), "DELETE FROM c", later: "DELETE FROM t WHERE id=1", stop: "foreign key constraint fails")
         try await undo(
             "CREATE TABLE t (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES t (id))", "INSERT INTO t VALUES (1, 1), (2, 1)")
@@ -163,6 +249,14 @@ private struct ScriptBench {
         let newKey = "UPDATE t SET id=5 WHERE id=1"
         // MariaDB's binlog shows that a DELETE may have cascaded.
         if server.tested.isMySQL { try await undo(family, "DELETE FROM t WHERE id=1", stop: areLogged ? nil : "may have cascaded") }
+        if server.tested.isMySQL {
+            let dropped = "ALTER TABLE c DROP FOREIGN KEY c_ibfk_1"
+            try await undo(family, "DELETE FROM t WHERE id=1", later: dropped, stop: areLogged ? nil : "a foreign key that was dropped")
+            let plain = Self.family("")
+            try await undo(plain, "DELETE FROM c; DELETE FROM t")
+            try await undo(plain, "DELETE c, t FROM c JOIN t ON t.id=2")
+            try await undo(plain, "DELETE FROM c WHERE p IN (SELECT id FROM t)", options: ["--schema", server.url])
+        }
         try await undo(Self.family("ON UPDATE SET NULL"), newKey, stop: areLogged ? nil : "may have changed child rows")
         try await undo(family, newKey)
         try await undo(

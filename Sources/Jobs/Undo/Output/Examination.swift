@@ -37,6 +37,7 @@ struct Examination: SharedOutput, ~Copyable {
     }
 
     static var takesTables: Bool { false }
+    mutating func beginWithoutRollback() { surveyor?.canRollBack = false }
     mutating func beginStatement() {}
     mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func makeRoom() throws(ToolError) { if let error = queue.error { throw error } }
@@ -55,8 +56,12 @@ struct Examination: SharedOutput, ~Copyable {
         try reversal.check(event, header, plan, hasReadRows: hasReadRows)
     }
 
-    mutating func endStatement() {}
-    mutating func endTransaction() { findings.endTransaction() }
+    mutating func endStatement() { surveyor?.endStatement() }
+
+    mutating func endTransaction() {
+        findings.endTransaction()
+        surveyor?.canRollBack = true
+    }
 
     mutating func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) throws(CodecError) {
         findings.endTransaction()

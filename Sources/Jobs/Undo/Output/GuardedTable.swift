@@ -11,12 +11,16 @@ final class GuardedTable {
     let hasKeyUpdates: Bool
     /// See ``ForeignKeyGuards/Rule/childCheck``.
     let childCheck: [UInt8]?
+    /// Whether one DELETE may name several rows. Their key must consist of integers, for which each server looks up each row in the index.
+    @exclusivity(unchecked) private(set) var deletesSeveralRows: Bool = false
 
     private enum Comparison {
         /// The condition that finds the row has compared it exactly, or SQL cannot name it.
         case none
         /// A label and the value are all that it needs.
         case plain
+        /// The same, but a long value is compared by its ``ValueChecksum``.
+        case string
         /// See ``UndoTable/hasSpecialCondition``.
         case special
         case json
@@ -32,26 +36,41 @@ final class GuardedTable {
         let after: Int
         let changesByItself: Bool
         let isJSON: Bool
+        /// Whether it is a stamp if ``ScriptVariable/isStamp(_:of:)`` says so.
+        let mayBeStamp: Bool
+        /// Whether the last row has changed it.
         var isChanged = false
     }
 
     private let keyComparisons: [Comparison]
+    private let checksumLabels: ColumnLabels
     private let delicateColumns: [Int]
+    /// The columns that the script's UPDATEs may have to set; nil if that is not known.
+    private let changedColumns: Set<String>?
+    /// See ``conditionsOnAddedColumns(of:_:)``.
+    private let addedConditions: [UInt8]
     /// For a column that may have ON UPDATE CURRENT_TIMESTAMP: the variable that is true if it has. It is empty for other columns.
     private let stampVariables: [[UInt8]]
-    /// The event for which the next two properties were made.
+    /// The event for which the next properties were made.
     @exclusivity(unchecked) private var event: RowsEvent?
+    /// Whether each value of an inserted row is compared by its label in ``UndoTable/comparedLabels`` alone.
+    @exclusivity(unchecked) private var hasPlainImage = false
+    /// The key's column and its place in the after image, if the key is one integer.
+    @exclusivity(unchecked) private var integerKey: (column: Int, place: Int)?
     @exclusivity(unchecked) private var insertPrefix: [UInt8] = []
-    @exclusivity(unchecked) private var assignable: [Assignment] = []
-    /// What the statement for the last UPDATE sets.
-    @exclusivity(unchecked) private var assignments: [Assignment] = []
+    /// It is not an array, because counting references and checking uniqueness took a large part of the time for a row.
+    @exclusivity(unchecked) private var assignments = UnsafeMutableBufferPointer<Assignment>.allocate(capacity: 0)
     private var documents = ByteSink(capacity: 256)
 
-    init(_ table: UndoTable, _ rules: [TableName: ForeignKeyGuards.Rule]) {
+    /// - Parameter migration: The one that has made the table's rows; nil if there is none.
+    init(_ table: UndoTable, _ guards: ScriptGuards, _ migration: TableMigration?) {
         let (map, name) = (table.map, TableName(table.map))
         let key = Set(map.primaryKey.map(\.column))
         self.table = table
-        rule = rules[name] ?? ForeignKeyGuards.Rule()
+        rule = guards.foreignKeys.rules[name] ?? ForeignKeyGuards.Rule()
+        changedColumns = guards.survey.tables[name]?.changedColumns
+        addedConditions = migration.map { Self.conditionsOnAddedColumns(of: table, $0) } ?? []
+        checksumLabels = ColumnLabels(table.names.map(ValueChecksum.label), separator: Array(" AND ".utf8))
         hasKeyUpdates = rule.keyUpdates != nil
         childCheck = rule.childCheck.map { Array($0.utf8) }
         delicateColumns = map.columns.indices.filter { [.enumeration, .float, .json, .geometry].contains(map.columns[$0].type) }
@@ -61,7 +80,7 @@ final class GuardedTable {
             guard table.isNamed[index], table.isText[index] || !key.contains(index) else { return .none }
             if column.type == .json { return .json }
             if column.isTimestamp, column.use.contains(.shifted) { return .shiftedTime }
-            return table.hasSpecialCondition[index] ? .special : .plain
+            return table.hasSpecialCondition[index] ? .special : ValueChecksum.applies(to: column) ? .string : .plain
         }
         stampVariables = map.columns.enumerated().map { index, column in
             guard table.changesByItself[index], !key.contains(index), let columnName = column.name else { return [] }
@@ -69,16 +88,50 @@ final class GuardedTable {
         }
     }
 
+    deinit { assignments.deallocate() }
+
+    /// The conditions that columns which were added after an INSERT still have their first values. Each has ` AND ` before it.
+    private static func conditionsOnAddedColumns(of table: UndoTable, _ migration: TableMigration) -> [UInt8] {
+        var conditions: [UInt8] = []
+        for (column, source) in migration.sources.enumerated() where table.isNamed[column] {
+            let name = String(decoding: table.names[column], as: UTF8.self)
+            switch source {
+            case .added(.null): conditions += " AND \(name) IS NULL".utf8
+            case .added(.byDefault): conditions += " AND \(name)<=>DEFAULT(\(name))".utf8
+            default: break
+            }
+        }
+        return conditions
+    }
+
     /// Must be called after ``UndoTable/prepare(for:)``.
     func prepare(for event: RowsEvent) {
         if self.event?.action == event.action, self.event?.hasSameColumns(as: event) == true { return }
         self.event = event
+        let key = table.isFoundByKey ? table.conditionColumns : []
+        let hasIntegerKey =
+            !key.isEmpty && key.allSatisfy { [.tiny, .short, .int24, .long, .longLong].contains(table.map.columns[$0].type) }
+        deletesSeveralRows = hasIntegerKey
+        integerKey = hasIntegerKey && key.count == 1 && table.afterIndices[key[0]] >= 0 ? (key[0], table.afterIndices[key[0]]) : nil
+        hasPlainImage =
+            hasIntegerKey && addedConditions.isEmpty
+            && keyComparisons.indices.allSatisfy {
+                table.afterIndices[$0] < 0 || key.contains($0) || [.plain, .string].contains(keyComparisons[$0])
+            }
         let head = table.insertPrefix.dropLast(table.filled.values.count + "VALUES (".utf8.count)
         insertPrefix = head + Array("SELECT ".utf8) + table.filled.values
-        assignable = table.isNamed.indices.filter { table.isNamed[$0] && table.beforeIndices[$0] >= 0 }.map { column in
-            Assignment(
+        let columns = table.isNamed.indices.filter { column in
+            guard table.isNamed[column], table.beforeIndices[column] >= 0 else { return false }
+            return table.changesByItself[column] || table.map.columns[column].name.flatMap { changedColumns?.contains($0) } ?? true
+        }
+        assignments.deallocate()
+        assignments = .allocate(capacity: columns.count)
+        for (index, column) in columns.enumerated() {
+            let assignment = Assignment(
                 column: column, before: table.beforeIndices[column], after: table.afterIndices[column],
-                changesByItself: table.changesByItself[column], isJSON: keyComparisons[column] == .json)
+                changesByItself: table.changesByItself[column], isJSON: keyComparisons[column] == .json,
+                mayBeStamp: table.isFoundByKey && !stampVariables[column].isEmpty)
+            assignments.initializeElement(at: index, to: assignment)
         }
     }
 
@@ -93,13 +146,13 @@ final class GuardedTable {
     @inline(__always)
     func findChanges(_ row: borrowing RowReader, _ writer: inout ValueWriter) -> Bool {
         guard row.event.hasBefore, row.event.hasAfter else { return true }
-        assignments.removeAll(keepingCapacity: true)
         var hasChange = false
-        for var assignment in assignable {
-            assignment.isChanged = assignment.after >= 0 && !row.after(assignment.after).isSame(as: row.before(assignment.before))
-            guard assignment.isChanged || assignment.changesByItself else { continue }
-            assignments.append(assignment)
-            if assignment.isChanged, !assignment.isJSON { hasChange = true }
+        let assignments = assignments
+        for index in assignments.indices {
+            let assignment = assignments[index]
+            let isChanged = assignment.after >= 0 && !row.after(assignment.after).isSame(as: row.before(assignment.before))
+            assignments[index].isChanged = isChanged
+            if isChanged, !assignment.isJSON { hasChange = true }
         }
         if hasChange { return true }
         for assignment in assignments where assignment.isChanged && !isSameDocument(assignment, of: row, &writer) { return true }
@@ -117,7 +170,7 @@ final class GuardedTable {
             && (try? row.after(assignment.after).isExactInSQL()) == true
     }
 
-    /// Appends the statement that undoes a row's change, up to the part that ``StatementChain/endWrite(isInsert:in:)`` adds.
+    /// Appends the statement that undoes a row's change, up to the part that ``StatementChain/endWrite(isInsert:rowCount:in:)`` adds.
     ///
     /// - Precondition: ``findChanges(_:_:)`` has just returned true for the row.
     /// - Parameter newKey: See ``SQLOutput/write(_:_:newKey:_:into:)``.
@@ -128,19 +181,74 @@ final class GuardedTable {
             SQLOutput.writeValues(row, table, newKey: newKey, &writer, into: &sink)
         case .insert:
             sink.append(contentsOf: table.deleteHead)
-            SQLOutput.writeCondition(row, table, &writer, into: &sink)
-            guard table.isFoundByKey else { return }
-            for index in 0..<row.afterCount { compare(row.after(index), of: row, mayBeStamp: false, &writer, into: &sink) }
+            writeCondition(row, &writer, into: &sink)
         case .update, .partialUpdate:
-            writeUpdate(row, &writer, into: &sink)
+            writeAssignments(row, &writer, into: &sink)
+            sink.append(" WHERE ")
+            writeCondition(row, &writer, into: &sink)
         }
     }
 
-    private func writeUpdate(_ row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) {
+    /// Appends the condition that finds an inserted or updated row, unless it was changed since.
+    ///
+    /// - Precondition: ``findChanges(_:_:)`` has just returned true for the row.
+    func writeCondition(_ row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) {
+        guard row.event.hasBefore else { return writeCondition(ofInserted: row, &writer, into: &sink) }
+        guard writeKey(row, &writer, into: &sink) else { return }
+        for assignment in assignments where assignment.isChanged {
+            compare(row.after(assignment.after), of: row, mayBeStamp: assignment.mayBeStamp, &writer, into: &sink)
+        }
+    }
+
+    /// Appends the condition that finds an inserted row, unless it was changed since.
+    func writeCondition(ofInserted row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) {
+        if hasPlainImage, row.afterRange.count < 2 * ValueChecksum.minBytes {
+            return writer.write(after: row, as: .sql, labels: table.comparedLabels, into: &sink)
+        }
+        if writeKey(row, &writer, into: &sink) {
+            for index in 0..<row.afterCount { compare(row.after(index), of: row, mayBeStamp: false, &writer, into: &sink) }
+        }
+        sink.append(contentsOf: addedConditions)
+    }
+
+    /// Appends the condition on a row's key, or on all its columns.
+    ///
+    /// - Returns: Whether it is on the key.
+    @inline(__always)
+    private func writeKey(_ row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) -> Bool {
+        guard let (column, place) = integerKey else {
+            SQLOutput.writeCondition(on: table.conditionColumns, table.conditionLabels, isFirst: true, row, table, &writer, into: &sink)
+            return table.isFoundByKey
+        }
+        table.comparedLabels.append(column, isFirst: true, to: &sink)
+        writer.write(row.after(place), as: .sql, into: &sink)
+        return true
+    }
+
+    /// Appends a query that finds a row if the server has stored its strings, labels and floating-point numbers as the statement gave them.
+    /// It appends nothing if the statement has none.
+    ///
+    /// - Precondition: ``findChanges(_:_:)`` has just returned true for the row.
+    func writeQuery(forRestored row: borrowing RowReader, newKey: Int?, _ writer: inout ValueWriter, into sink: inout ByteSink) {
+        let restored = row.event.hasAfter ? assignments.filter(\.isChanged).map(\.column) : Array(table.isNamed.indices)
+        let compared = restored.filter { column in
+            let definition = table.map.columns[column]
+            return keyComparisons[column] != .none && table.beforeIndices[column] >= 0
+                && ([.enumeration, .set, .float, .double, .string].contains(definition.type) || ValueChecksum.applies(to: definition))
+        }
+        guard !compared.isEmpty else { return }
+        sink.append("SELECT 1 FROM ")
+        sink.append(contentsOf: table.quotedName)
+        sink.append(" WHERE ")
+        let key = table.isFoundByKey && newKey == nil ? table.conditionColumns : []
+        SQLOutput.writeCondition(on: key, table.conditionLabels, isFirst: true, before: true, row, table, &writer, into: &sink)
+        SQLOutput.writeCondition(on: compared, table.comparedLabels, isFirst: false, before: true, row, table, &writer, into: &sink)
+    }
+
+    private func writeAssignments(_ row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) {
         sink.append(contentsOf: table.updatePrefix)
-        let isFoundByKey = table.isFoundByKey
         var isFirst = true
-        for assignment in assignments {
+        for assignment in assignments where assignment.isChanged || assignment.changesByItself {
             let column = assignment.column
             table.assignments.append(column, isFirst: exchange(&isFirst, with: false), to: &sink)
             guard assignment.isChanged else {
@@ -148,7 +256,7 @@ final class GuardedTable {
                 sink.append(contentsOf: table.names[column])
                 continue
             }
-            guard isFoundByKey, mayBeStamp(assignment) else {
+            guard assignment.mayBeStamp else {
                 writer.write(row.before(assignment.before), as: .sql, into: &sink)
                 continue
             }
@@ -161,16 +269,7 @@ final class GuardedTable {
             sink.append(contentsOf: table.names[column])
             sink.append(")")
         }
-        sink.append(" WHERE ")
-        SQLOutput.writeCondition(row, table, &writer, into: &sink)
-        guard isFoundByKey else { return }
-        for assignment in assignments where assignment.isChanged {
-            compare(row.after(assignment.after), of: row, mayBeStamp: mayBeStamp(assignment), &writer, into: &sink)
-        }
     }
-
-    @inline(__always)
-    private func mayBeStamp(_ assignment: Assignment) -> Bool { assignment.changesByItself && !stampVariables[assignment.column].isEmpty }
 
     /// Appends ` AND ` and the condition that a row which was found by its key has a value of the after image.
     @inline(__always)
@@ -180,7 +279,11 @@ final class GuardedTable {
         let column = value.columnIndex
         let comparison = keyComparisons[column]
         guard comparison != .none else { return }
-        if comparison == .plain, !mayBeStamp {
+        if comparison == .string, case let bytes = value.raw, bytes.count >= ValueChecksum.minBytes {
+            checksumLabels.append(column, isFirst: false, to: &sink)
+            return sink.append(decimal: UInt64(ValueChecksum.checksum(of: bytes)))
+        }
+        if comparison == .plain || comparison == .string, !mayBeStamp {
             table.comparedLabels.append(column, isFirst: false, to: &sink)
             return writer.write(value, as: .sql, into: &sink)
         }
@@ -248,17 +351,19 @@ final class GuardedTable {
 struct GuardedTables {
     private static let maxTables = 1024
 
-    private let rules: [TableName: ForeignKeyGuards.Rule]
+    /// The migration that has made the next rows; nil if there is none.
+    var migration: TableMigration?
+    private let guards: ScriptGuards
     private var known: [ObjectIdentifier: GuardedTable] = [:]
     private var last: GuardedTable?
 
-    init(_ rules: [TableName: ForeignKeyGuards.Rule]) { self.rules = rules }
+    init(_ guards: ScriptGuards) { self.guards = guards }
 
     /// - Parameter table: It must be prepared for the event.
     mutating func table(_ table: UndoTable, for event: RowsEvent) -> GuardedTable? {
         if last?.table !== table {
             if known.count >= Self.maxTables { known.removeAll() }
-            last = known[ObjectIdentifier(table)] ?? GuardedTable(table, rules)
+            last = known[ObjectIdentifier(table)] ?? GuardedTable(table, guards, migration)
             known[ObjectIdentifier(table)] = last
         }
         last?.prepare(for: event)

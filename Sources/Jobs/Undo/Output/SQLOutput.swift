@@ -2,7 +2,7 @@ import BinlogInput
 import Common
 import Glibc
 
-/// Writes SQL that undoes transactions, one statement for each row.
+/// Writes SQL that undoes transactions, with one statement for each row or for a few inserted rows.
 ///
 /// Unless it is plain, the script guards itself: ``ScriptGuards`` query the server first, ``GuardedTable`` compares the values that a
 /// statement replaces, and ``StatementChain`` commits only whole transactions.
@@ -12,6 +12,10 @@ struct SQLOutput: SharedOutput, ~Copyable {
     private static let maxBufferedEventBytes = 1 << 20
     /// The rows of longer events get one query for child rows each, because the query repeats their keys in one string.
     private static let maxJointlyCheckedBytes = 64 << 10
+
+    /// One DELETE removes up to so many rows, or rows of about so many bytes. That makes up for the time to compare all their columns.
+    private static let maxRowsPerDelete = 20
+    private static let maxBytesPerDelete = 32 << 10
 
     /// The output of a thread's statements, and the error if it could not be written while a statement was being created.
     private final class Destination {
@@ -32,11 +36,11 @@ struct SQLOutput: SharedOutput, ~Copyable {
             do throws(ToolError) {
                 try queue.awaitTurn(of: number)
                 try file.append(bytes)
-            } catch {
-                self.error = error
-                hasFailed = true
-            }
+            } catch { fail(error) }
         }
+
+        /// Nothing more is written afterwards.
+        func fail(_ error: ToolError) { if !exchange(&hasFailed, with: true) { self.error = error } }
     }
 
     private let destination: Destination
@@ -58,6 +62,13 @@ struct SQLOutput: SharedOutput, ~Copyable {
     private let givesNewKeys: Bool
     /// Nil for plain statements.
     private var guarded: GuardedTables?
+    private let temporaryFolder: String?
+    /// False inside a transaction of tables that cannot roll back, unless the statements are plain.
+    private var canRollBack = true
+    /// It is made for the first such transaction.
+    private var locked: LockedTransaction?
+    /// The state at the beginning of such a transaction, while ``sink`` is exchanged for its ``LockedTransaction/writes``.
+    private var sessionAtLock: ScriptSession?
 
     /// See ``Plan/keepsLaterRows``, and the properties of ``UndoEngine``.
     struct Settings {
@@ -71,7 +82,8 @@ struct SQLOutput: SharedOutput, ~Copyable {
     /// - Parameter queue: Gives each thread its turn to write to the file.
     init(_ file: SQLFile, _ queue: WorkQueue, _ settings: Settings) {
         givesNewKeys = settings.givesNewKeys
-        guarded = settings.guards.map { GuardedTables($0.foreignKeys.rules) }
+        guarded = settings.guards.map { GuardedTables($0) }
+        temporaryFolder = settings.guards?.temporaryFolder
         session = ScriptSession(isGuarded: settings.guards != nil, writers: settings.writerZone)
         foreignKeys = ForeignKeyChecks(keepsLaterRows: settings.keepsLaterRows)
         let destination = Destination(file, queue)
@@ -89,6 +101,8 @@ struct SQLOutput: SharedOutput, ~Copyable {
     }
 
     static var takesTables: Bool { false }
+    mutating func beginWithoutRollback() { canRollBack = guarded == nil }
+    mutating func note(migration: TableMigration?) { guarded?.migration = migration }
     mutating func beginStatement() {}
     mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func endStatement() {}
@@ -115,7 +129,12 @@ struct SQLOutput: SharedOutput, ~Copyable {
             seconds = header.commitTime(recorded: group.commitTime) / 1_000_000
         }
         let gtid = eventStatements.unsafeBytes
-        if guarded != nil { session.commit(gtid: gtid, in: &sink) }
+        if guarded != nil {
+            commit(gtid: gtid)
+            // `mysql` would send a comment on a line of its own as one more statement.
+            sink.truncate(to: sink.count - 1)
+            sink.append(" ")
+        }
         sink.append("-- undone above: ")
         sink.append(decimal: rowCount)
         sink.append(exchange(&rowCount, with: 0) == 1 ? " row of " : " rows of ")
@@ -129,8 +148,29 @@ struct SQLOutput: SharedOutput, ~Copyable {
     }
 
     mutating func endTransaction() {
-        session.commit(in: &sink)
-        rowCount = 0
+        commit(gtid: UnsafeRawBufferPointer(start: nil, count: 0))
+        (rowCount, canRollBack) = (0, true)
+    }
+
+    /// Begins a ``LockedTransaction``, unless one is open.
+    private mutating func lock() {
+        guard sessionAtLock == nil, let temporaryFolder else { return }
+        let locked = locked ?? LockedTransaction(temporaryFolder: temporaryFolder)
+        self.locked = locked
+        session.reset(in: &sink)
+        session.begin(in: &sink)
+        sessionAtLock = session
+        session.encloseWrites(true)
+        swap(&sink, &locked.writes.sink)
+    }
+
+    /// Ends the open transaction, if there is one.
+    private mutating func commit(gtid: UnsafeRawBufferPointer) {
+        guard !canRollBack, let locked, let start = sessionAtLock.take() else { return session.commit(gtid: gtid, stop: nil, in: &sink) }
+        session.commit(gtid: gtid, stop: locked.stop, in: &sink)
+        session.encloseWrites(false)
+        swap(&sink, &locked.writes.sink)
+        do throws(ToolError) { try locked.move(to: &sink, start) } catch { destination.fail(error) }
     }
 
     mutating func finish() throws(ToolError) {
@@ -147,7 +187,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
     mutating func undo(
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
-        session.begin(in: &sink)
+        if canRollBack { session.begin(in: &sink) } else { lock() }
         let table = tables.table(plan)
         let guarded = guarded?.table(table, for: plan.event)
         var checks = guarded?.foreignKeyChecks(for: plan.event) ?? (foreignKeys.areMade(for: plan.event) ? .on : .off)
@@ -165,21 +205,47 @@ struct SQLOutput: SharedOutput, ~Copyable {
         let newKey = givesNewKeys ? UndoTable.integerKey(of: table.map) : nil
         if table.zoned == nil { session.setTimeZoneToUTC(in: &sink) }
         session.setSQLMode(isStrict: guarded != nil, hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
-        let childCheck = plan.event.action == .insert ? guarded?.childCheck : nil
-        if table.zoned == nil, event.byteCount <= (childCheck == nil ? Self.maxBufferedEventBytes : Self.maxJointlyCheckedBytes),
-            try undoBuffered(event, plan, table, guarded, newKey: newKey, childCheck: childCheck)
-        {
-            return
+        var childCheck = plan.event.action == .insert ? guarded?.childCheck : nil
+        if event.byteCount <= Self.maxJointlyCheckedBytes, let check = childCheck.take() {
+            try checkChildren(check, of: event, plan, table)
         }
-        let isCheckedJointly = event.byteCount <= Self.maxJointlyCheckedBytes
-        if let childCheck, isCheckedJointly {
-            parents.removeAll()
-            var rows = try RowReader(event, event: plan.event, plan: plan.plan)
-            while try rows.next() { appendParent(rows, table) }
-            session.checkChildren(childCheck, of: parents.unsafeBytes, in: &sink)
+        if canRollBack, table.zoned == nil, childCheck == nil {
+            if plan.event.action == .insert, let guarded, guarded.deletesSeveralRows { return try delete(event, plan, guarded) }
+            if event.byteCount <= Self.maxBufferedEventBytes, try undoBuffered(event, plan, table, guarded, newKey: newKey) { return }
         }
-        try rows.forEach(of: event, plan) { row in
-            undo(row, table, guarded, newKey: newKey, childCheck: isCheckedJointly ? nil : childCheck)
+        try rows.forEach(of: event, plan) { row in undo(row, table, guarded, newKey: newKey, childCheck: childCheck) }
+    }
+
+    /// Appends one query for the child rows of all rows of an event.
+    private mutating func checkChildren(_ check: [UInt8], of event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable)
+        throws(CodecError)
+    {
+        parents.removeAll()
+        var rows = try RowReader(event, event: plan.event, plan: plan.plan)
+        while try rows.next() { appendParent(rows, table) }
+        session.checkChildren(check, of: parents.unsafeBytes, in: &sink)
+    }
+
+    /// Undoes the INSERTs of an event, several in each statement. See ``GuardedTable/deletesSeveralRows``.
+    private mutating func delete(_ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ guarded: GuardedTable) throws(CodecError) {
+        var (count, start) = (0, plan.event.rows.lowerBound)
+        var rows = try RowReader(event, event: plan.event, plan: plan.plan)
+        while try rows.next() {
+            let end = rows.afterRange.upperBound
+            count += 1
+            let isLast = end == plan.event.rows.upperBound || count == Self.maxRowsPerDelete || end - start >= Self.maxBytesPerDelete
+            if count == 1 {
+                sink.append(contentsOf: guarded.table.deleteHead)
+                if !isLast { sink.append("(") }
+            } else {
+                sink.append("\n  OR ")
+            }
+            guarded.writeCondition(ofInserted: rows, &writer, into: &sink)
+            guard isLast else { continue }
+            if count > 1 { sink.append(")") }
+            session.endWrite(isInsert: false, rowCount: count, in: &sink)
+            rowCount += UInt64(count)
+            (count, start) = (0, end)
         }
     }
 
@@ -191,20 +257,16 @@ struct SQLOutput: SharedOutput, ~Copyable {
 
     /// Writes the statements of an event in the order of its rows, and then reverses them.
     ///
-    /// - Parameter childCheck: See ``GuardedTable/childCheck``.
     /// - Returns: False if a row needs a setting of its own. Nothing was written then.
     private mutating func undoBuffered(
-        _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, _ guarded: GuardedTable?, newKey: Int?,
-        childCheck: [UInt8]?
+        _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, _ guarded: GuardedTable?, newKey: Int?
     ) throws(CodecError) -> Bool {
         eventStatements.removeAll()
-        parents.removeAll()
         if !rowEnds.isEmpty { rowEnds.removeAll(keepingCapacity: true) }
         var rows = try RowReader(event, event: plan.event, plan: plan.plan)
         while try rows.next() {
             if let guarded {
                 if guarded.hasDelicateColumns, guarded.needsLenientMode(rows) { return false }
-                if childCheck != nil { appendParent(rows, table) }
                 if guarded.findChanges(rows, &writer) { guarded.write(rows, newKey: newKey, &writer, into: &eventStatements) }
             } else {
                 Self.write(rows, table, newKey: newKey, &writer, into: &eventStatements)
@@ -212,7 +274,6 @@ struct SQLOutput: SharedOutput, ~Copyable {
             rowEnds.append(eventStatements.count)
         }
         rowCount += UInt64(rowEnds.count)
-        if let childCheck { session.checkChildren(childCheck, of: parents.unsafeBytes, in: &sink) }
         let isInsert = plan.event.action == .delete
         for index in rowEnds.indices.reversed() {
             let start = index == 0 ? 0 : rowEnds[index - 1]
@@ -235,8 +296,10 @@ struct SQLOutput: SharedOutput, ~Copyable {
         } else {
             guard Self.needsStatement(row, table) else { return }
         }
-        if let guarded, guarded.hasDelicateColumns {
-            session.setSQLMode(isStrict: !guarded.needsLenientMode(row), hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
+        let isLenient = guarded?.needsLenientMode(row) ?? false
+        if let guarded {
+            session.setSQLMode(isStrict: !isLenient, hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
+            if !canRollBack { locked?.add(row, of: guarded, getsNewKey: newKey != nil, &writer) }
         }
         eventStatements.removeAll(keeping: Self.bufferBytes)
         if let zoned = table.zoned, session.zone.appendSetting(for: row, zoned, into: &eventStatements) {
@@ -251,11 +314,17 @@ struct SQLOutput: SharedOutput, ~Copyable {
             session.checkChildren(childCheck, of: parents.unsafeBytes, in: &sink)
         }
         if let guarded {
+            session.beginWrite(in: &sink)
             guarded.write(row, newKey: newKey, &writer, into: &sink)
         } else {
             Self.write(row, table, newKey: newKey, &writer, into: &sink)
         }
         session.endWrite(isInsert: row.event.action == .delete, in: &sink)
+        if isLenient, let guarded {
+            guarded.writeQuery(forRestored: row, newKey: newKey, &writer, into: &eventStatements)
+            if eventStatements.count > 0 { session.checkStored(eventStatements, in: &sink) }
+            eventStatements.removeAll()
+        }
         table.zoned?.appendCheck(of: row, &writer, into: &eventStatements)
         moveCheck()
     }

@@ -1,6 +1,6 @@
 import Common
 
-/// Rows in messages.
+/// The names of rows.
 extension UndoTable {
     private static let maxColumns = 8
     private static let maxValueBytes = 64
@@ -20,5 +20,14 @@ extension UndoTable {
             sink.append("…")
         }
         if conditionColumns.count > Self.maxColumns { sink.append(", …") }
+    }
+
+    /// Appends a text that is the same for two images only if they have the same table and key. Without a key, all values must be the same.
+    func writeIdentity(of row: borrowing RowReader, before isBefore: Bool, _ writer: inout ValueWriter, into sink: inout ByteSink) {
+        sink.append(contentsOf: quotedName)
+        for column in conditionColumns {
+            sink.append(",")
+            SQLOutput.write(column, before: isBefore, row, self, &writer, into: &sink)
+        }
     }
 }

@@ -105,11 +105,7 @@ final class OverwrittenChanges {
 
     private func identity(of row: borrowing RowReader, _ table: UndoTable, before isBefore: Bool) -> Chain {
         bytes.removeAll()
-        bytes.append(contentsOf: table.quotedName)
-        for column in table.conditionColumns {
-            bytes.append(",")
-            SQLOutput.write(column, before: isBefore, row, table, &writer, into: &bytes)
-        }
+        table.writeIdentity(of: row, before: isBefore, &writer, into: &bytes)
         return Chain(digesting: bytes.unsafeBytes.bytes)
     }
 

@@ -24,11 +24,15 @@ extension UndoEngine {
         }
         let log = (schema?.definitions ?? planner.definitions).foreignKeys
         for (changes, order) in plan.references.firstOrders where changes.referenced == .yes && changes.kind != .insert {
-            guard log.lostTable?.order ?? 0 > order, !log.knowsKeys(to: changes.table, during: order...order),
-                log.keys(to: changes.table, during: order...order).isEmpty
+            guard !log.knowsKeys(to: changes.table, during: order...order), log.keys(to: changes.table, during: order...order).isEmpty
             else { continue }
-            survey.doubtfulParents.insert(nameToday(changes.table, order))
+            if log.lostTable?.order ?? 0 > order {
+                survey.doubtfulParents.insert(nameToday(changes.table, order))
+            } else if changes.kind == .delete, schema?.knowsForeignKeys != true {
+                survey.flaggedParents.insert(nameToday(changes.table, order))
+            }
         }
+        survey.restoredRows = try RestoredRows.find(in: plan, survey, self)
         plan.survey = survey
     }
 }

@@ -17,6 +17,14 @@ struct ScriptSurvey {
         var hasLoggedCascades = false
         /// Whether some rows are found by all their columns.
         var lacksKey: Bool = false
+        /// The columns that the table is known to have, if INSERTs are undone.
+        var insertedColumns: Set<String> = []
+        /// For FLOAT and DOUBLE columns: how many decimals the restored values need, if they need any.
+        var decimals: [String: Int] = [:]
+        /// Whether some changes are undone without a ``LockedTransaction``.
+        var needsRollback: Bool = false
+        /// The tables that were changed by the same statements, if these had the flag for referenced tables.
+        var companions: Set<TableName> = []
 
         /// The columns of the primary key that UPDATEs have changed.
         var changedKey: Set<String> { changedColumns.intersection(keyColumns) }
@@ -27,9 +35,10 @@ struct ScriptSurvey {
         }
 
         /// Whether a statement gives a column a value.
-        func assigns(_ column: TableMapEvent.Column) -> Bool {
-            kinds.contains(.delete) || kinds.contains(.update) && (column.mayBeStamp || column.name.map(changedColumns.contains) == true)
-        }
+        func assigns(_ column: TableMapEvent.Column) -> Bool { changes(column) || kinds.contains(.update) && column.mayBeStamp }
+
+        /// Whether a statement may give a column another value than it has.
+        func changes(_ column: TableMapEvent.Column) -> Bool { kinds.contains(.delete) || column.name.map(changedColumns.contains) == true }
 
         mutating func formUnion(_ other: Table) {
             columns.formUnion(other.columns)
@@ -39,6 +48,10 @@ struct ScriptSurvey {
             changedColumns.formUnion(other.changedColumns)
             hasLoggedCascades = hasLoggedCascades || other.hasLoggedCascades
             lacksKey = lacksKey || other.lacksKey
+            insertedColumns.formUnion(other.insertedColumns)
+            decimals.merge(other.decimals, uniquingKeysWith: max)
+            needsRollback = needsRollback || other.needsRollback
+            companions.formUnion(other.companions)
         }
     }
 
@@ -47,6 +60,10 @@ struct ScriptSurvey {
     var parents: Set<TableName> = []
     /// The tables that an unknown foreign key referenced before some table was dropped. If no key references one today, that table had it.
     var doubtfulParents: Set<TableName> = []
+    /// The tables with DELETEs whose flag shows a foreign key that neither the log nor a schema knows. It may have been dropped since.
+    var flaggedParents: Set<TableName> = []
+    /// For tables without a key: conditions that all find a row if the script has run before. See ``RestoredRows``.
+    var restoredRows: [TableName: [String]] = [:]
     /// Whether a table had no column names when it was surveyed.
     var lacksNames = false
 

@@ -181,6 +181,8 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private struct Event {
         enum Kind {
             case gtid, query, text, table, rows, payload, end
+            /// An end that is a COMMIT statement.
+            case commit
         }
 
         var kind: Kind
@@ -221,6 +223,10 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                 case .end:
                     output.endTransaction()
                     statement = -1
+                case .commit:
+                    output.endTransaction()
+                    output.beginWithoutRollback()
+                    statement = -1
                 case .gtid: try output.name(span, EventHeader(decoding: span), checksum: checksum)
                 case .payload: break
                 case .rows:
@@ -259,7 +265,9 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                 case .query:
                     endsStatement = header.endsTransaction(cursor.event, checksum)
                     guard endsStatement || Output.takesOrigins else { continue }
-                    kind = endsStatement ? .end : .query
+                    kind =
+                        try !endsStatement
+                        ? .query : QueryEvent(decoding: cursor.event, checksum: checksum).query.spells("COMMIT") ? .commit : .end
                 default:
                     endsStatement = header.endsStatement(cursor.event, layout, checksum)
                     if header.rowsType != nil { kind = .rows } else if endsStatement { kind = .end } else { continue }
@@ -407,6 +415,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         let isWanted = isWanted(plan.table)
         condition = isWanted && hasConditions ? condition(of: plan) : nil
         migration = isWanted && Output.takesMigratedRows ? migrations.migration(of: plan.table) : nil
+        output.note(migration: migration)
         lastPlan = plan
         isLastPlanWanted = isWanted && (condition != nil || !hasConditions)
     }

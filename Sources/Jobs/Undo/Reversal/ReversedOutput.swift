@@ -17,6 +17,10 @@ protocol ReversedOutput: ~Copyable {
     mutating func note(statement: RawSpan)
     /// Begins events of a format.
     mutating func enter(_ format: FileFormat) throws(ToolError)
+    /// Begins a transaction of tables that could not roll back. The binlog ends it with a COMMIT statement, and not with an XID event.
+    mutating func beginWithoutRollback()
+    /// Takes the migration of the next row events; nil if they need none.
+    mutating func note(migration: TableMigration?)
     /// Begins a statement. The row events that follow belong to it.
     mutating func beginStatement()
     /// Takes a TABLE_MAP event of the statement, if the table is selected.
@@ -46,6 +50,8 @@ extension ReversedOutput where Self: ~Copyable {
     static var takesOrigins: Bool { false }
     func note(thread: UInt64, isOfBegin: Bool) {}
     func note(statement: RawSpan) {}
+    func beginWithoutRollback() {}
+    func note(migration: TableMigration?) {}
     func move(to place: EventPlace) {}
     func keepRows(of table: TableMapEvent) {}
     func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) {}

@@ -4,11 +4,13 @@ import Common
 /// Stops rollback SQL if a column is missing, or cannot hold its former values any more. Strict mode is not enough: a server rounds
 /// numbers and times without an error. A column that was only widened passes.
 enum ColumnGuard {
-    static func make(for table: TableName, _ columns: Set<TableMapEvent.Column>) -> ScriptGuards.Guard {
+    static func make(for table: TableName, _ survey: ScriptSurvey.Table) -> ScriptGuards.Guard {
         var demands: [String: Set<String>] = [:]
-        for column in columns where !column.isGenerated {
+        for column in survey.columns where !column.isGenerated && survey.names(column) {
             if let name = column.name { demands[name, default: []].formUnion(conditions(for: column)) }
         }
+        // The binlog does not show whether a column was FLOAT(M,D) already.
+        for (name, decimals) in survey.decimals { demands[name]?.insert("(NUMERIC_SCALE<\(decimals)) IS NOT TRUE") }
         let fits = demands.sorted { $0.key < $1.key }.map { name, conditions in
             "\n  OR " + (["COLUMN_NAME=\(ScriptGuards.literal(name))"] + conditions.sorted()).joined(separator: " AND ")
         }

@@ -80,7 +80,15 @@ struct ForeignKeyGuards: Sendable {
             }
             guard mayBeReferenced(at: .delete) || mayBeReferenced(at: .update) && !table.changedKey.isEmpty else { continue }
             if !isSchemaComplete { needingSight.cascades = needingSight.cascades ?? name }
-            if survey.doubtfulParents.contains(name) { guards.append(Self.lostKey(to: name)) }
+            if survey.doubtfulParents.contains(name) {
+                let reason = "A change may have cascaded to a table that was dropped later. To undo it all the same, use --ignore-cascades"
+                guards.append(Self.lostKey(to: [name], "\(reason): \(name.quoted)"))
+            } else if survey.flaggedParents.contains(name) {
+                // The flag may also stand for a table that the statement has only read. With a schema, the later binlog decides that.
+                let reason =
+                    "A DELETE may have cascaded through a foreign key that was dropped. Add --schema with this server, or --ignore-cascades"
+                guards.append(Self.lostKey(to: table.companions.union([name]).sorted(), "\(reason): \(name.quoted)"))
+            }
         }
         if let name = needingSight.children {
             guards.insert(Self.sight("To check for child rows, this account needs SELECT and REFERENCES on *.*: \(name.quoted)"), at: 0)
@@ -114,20 +122,19 @@ struct ForeignKeyGuards: Sendable {
         return (.variable(checks), ScriptVariable.orphanCheck(of: name))
     }
 
-    /// See ``ScriptSurvey/doubtfulParents``.
-    private static func lostKey(to parent: TableName) -> ScriptGuards.Guard {
-        let isParent = ScriptGuards.condition(parent, "UNIQUE_CONSTRAINT_SCHEMA", "REFERENCED_TABLE_NAME")
-        return ScriptGuards.Guard(
-            if: "NOT EXISTS(SELECT 1 FROM \(constraints) WHERE \(isParent))",
-            "A change may have cascaded to a table that was dropped later. To undo it all the same, use --ignore-cascades: \(parent.quoted)"
-        )
+    /// Stops if no foreign key refers to any of some tables, although the binlog shows that one did.
+    private static func lostKey(to parents: [TableName], _ reason: String) -> ScriptGuards.Guard {
+        ScriptGuards.Guard(if: "NOT EXISTS(SELECT 1 FROM \(constraints) WHERE \(isKey(toAnyOf: parents)))", reason)
+    }
+
+    private static func isKey(toAnyOf parents: [TableName]) -> String {
+        parents.map { ScriptGuards.condition($0, "UNIQUE_CONSTRAINT_SCHEMA", "REFERENCED_TABLE_NAME") }.joined(separator: "\n  OR ")
     }
 
     /// One query covers all tables, because MySQL 5.7 and MariaDB open each table of the server for it.
     private mutating func addGuard(onDeleteIn parents: [TableName], _ reason: String) {
         guard !parents.isEmpty else { return }
-        let isParent = parents.map { ScriptGuards.condition($0, "UNIQUE_CONSTRAINT_SCHEMA", "REFERENCED_TABLE_NAME") }
-        let rows = "\(Self.constraints) WHERE DELETE_RULE IN \(Self.changingRules)\n  AND (\(isParent.joined(separator: "\n  OR ")))"
+        let rows = "\(Self.constraints) WHERE DELETE_RULE IN \(Self.changingRules)\n  AND (\(Self.isKey(toAnyOf: parents)))"
         guards.append(ScriptGuards.Guard(reason, naming: Self.childName, from: rows))
     }
 
@@ -137,7 +144,7 @@ struct ForeignKeyGuards: Sendable {
         return """
             \(constraints) r JOIN information_schema.KEY_COLUMN_USAGE k USING (CONSTRAINT_SCHEMA,TABLE_NAME,CONSTRAINT_NAME)
               WHERE UPDATE_RULE IN \(rules) AND \(ScriptGuards.condition(parent, "k.REFERENCED_TABLE_SCHEMA", "k.REFERENCED_TABLE_NAME"))
-              AND REFERENCED_COLUMN_NAME IN (\(columns.sorted().map(ScriptGuards.literal).joined(separator: ",")))
+              AND REFERENCED_COLUMN_NAME IN (\(ScriptGuards.list(columns)))
             """
     }
 
@@ -184,7 +191,8 @@ struct ForeignKeyGuards: Sendable {
                 GROUP_CONCAT('c.',\(quoted("COLUMN_NAME")),'=p.kingbus_',ORDINAL_POSITION SEPARATOR ' AND '),
                 IF(\(ScriptGuards.condition(parent)),CONCAT(' WHERE NOT(',\(placeholder),')'),''),' LOCK IN SHARE MODE'
             """
-        let isWanted = "NOT(0\(ignored.map { "\n  OR \(ScriptGuards.condition($0))" }.joined()))"
+        // MySQL finds a column of this view in HAVING only inside an aggregate function.
+        let isWanted = "NOT MAX(0\(ignored.map { "\n  OR \(ScriptGuards.condition($0))" }.joined()))"
         return composedCheck(ScriptVariable.childCheck(of: parent), of: parent, query: query, having: isWanted)
     }
 
@@ -198,7 +206,7 @@ struct ForeignKeyGuards: Sendable {
                 GROUP_CONCAT('p.',\(referenced),'=c.',\(referenced) SEPARATOR ' AND '),')'
             """
         let isWanted =
-            "NOT \(checks) AND MAX(REFERENCED_COLUMN_NAME IN (\(columns.sorted().map(ScriptGuards.literal).joined(separator: ","))))"
+            "NOT \(checks) AND MAX(REFERENCED_COLUMN_NAME IN (\(ScriptGuards.list(columns))))"
         return composedCheck(ScriptVariable.orphanCheck(of: parent), of: parent, query: query, having: isWanted)
     }
 }

@@ -24,12 +24,17 @@ struct ScriptGuards: Sendable {
     static let strictMode = "@kingbus_mode"
 
     let foreignKeys: ForeignKeyGuards
+    let survey: ScriptSurvey
+    /// For the statements of a large ``LockedTransaction``.
+    let temporaryFolder: String
     private let tables: [(name: TableName, table: ScriptSurvey.Table)]
     private let firesTriggers: Bool
     /// Whether neither a schema nor the user has decided in which time zone rows are written.
     private let lacksZone: Bool
 
     init(_ survey: ScriptSurvey, _ plan: Plan, _ options: UndoEngine) {
+        self.survey = survey
+        temporaryFolder = options.temporaryFolder
         tables = survey.tables.map { ($0.key, $0.value) }.sorted { $0.name < $1.name }
         foreignKeys = ForeignKeyGuards(tables, survey, plan, options)
         firesTriggers = options.firesTriggers
@@ -45,6 +50,12 @@ struct ScriptGuards: Sendable {
         return sql.hasPrefix("_utf8mb4'") ? String(sql.dropFirst("_utf8mb4".count)) : sql
     }
 
+    /// The values for `IN (…)`. No name is empty.
+    static func list(_ names: Set<String>) -> String { names.isEmpty ? "''" : names.sorted().map(literal).joined(separator: ",") }
+
+    /// A pattern for the EXTRA of a generated column in information_schema.
+    private static let generated = "VIRTUAL|STORED|PERSISTENT"
+
     /// The condition that two columns of information_schema name a table.
     static func condition(_ table: TableName, _ database: String = "TABLE_SCHEMA", _ name: String = "TABLE_NAME") -> String {
         "\(database)=\(literal(table.database)) AND \(name)=\(literal(table.table))"
@@ -55,6 +66,11 @@ struct ScriptGuards: Sendable {
         let guards = [Self.binlogFormat] + tables.flatMap { self.guards(for: $0.name, $0.table) } + foreignKeys.guards
         let assignments =
             [TriggerPrivilege.accountAssignment, mode] + tables.flatMap { stamps(of: $0.name, $0.table) } + foreignKeys.assignments
+        // A query inside of SET would lock all rows that it reads.
+        let queries = survey.restoredRows.sorted { $0.key < $1.key }.map { name, conditions in
+            let found = conditions.map { "EXISTS(SELECT 1 FROM \(name.quoted) WHERE \($0))" }.joined(separator: "\n  AND ")
+            return "SELECT @kingbus_passed+1,\(found)\n  INTO @kingbus_passed,\(ScriptVariable.hasRestoredRows(of: name));\n"
+        }
         // Each statement counts itself, so that an error of any kind prevents all writes.
         let count = "@kingbus_passed=@kingbus_passed+1"
         return """
@@ -63,11 +79,11 @@ struct ScriptGuards: Sendable {
             SET @kingbus_passed=ROW_COUNT(),@@SESSION.group_concat_max_len=1048576;
 
             """
-                + assignments.map { "SET \(count),\($0);\n" }.joined()
+                + assignments.map { "SET \(count),\($0);\n" }.joined() + queries.joined()
                 + guards.map { "SET \(count),@@SESSION.sql_safe_updates=IFNULL(CONCAT('Nothing was changed. ',\($0.sql)),'OFF');\n" }
                 .joined()
                 + "SET @@SESSION.sql_mode=\(Self.strictMode),@@SESSION.foreign_key_checks=1;\n"
-                + StatementChain.start(if: "@kingbus_passed=\(assignments.count + guards.count)")
+                + StatementChain.start(if: "@kingbus_passed=\(assignments.count + queries.count + guards.count)")
                     + """
                     SELECT 'Undoing transactions. After an error, those above its line stay undone; use flashback --repair for the rest.' \
                     AS flashback FROM DUAL WHERE @kingbus_ok;
@@ -89,10 +105,10 @@ struct ScriptGuards: Sendable {
 
     /// The rest of a query for generated columns that the script takes for ordinary ones; nil if it writes no values.
     private func generatedColumns(of name: TableName, _ table: ScriptSurvey.Table) -> String? {
-        let names = Set(table.columns.filter { !$0.isGenerated && table.assigns($0) }.compactMap(\.name)).sorted().map(Self.literal)
+        let names = Set(table.columns.filter { !$0.isGenerated && table.assigns($0) }.compactMap(\.name))
         guard !names.isEmpty else { return nil }
-        return "information_schema.COLUMNS WHERE \(Self.condition(name)) AND EXTRA REGEXP 'VIRTUAL|STORED|PERSISTENT'"
-            + " AND COLUMN_NAME IN (\(names.joined(separator: ",")))"
+        return "information_schema.COLUMNS WHERE \(Self.condition(name)) AND EXTRA REGEXP '\(Self.generated)'"
+            + " AND COLUMN_NAME IN (\(Self.list(names)))"
     }
 
     private func stamps(of name: TableName, _ table: ScriptSurvey.Table) -> [String] {
@@ -105,13 +121,23 @@ struct ScriptGuards: Sendable {
     }
 
     private func guards(for name: TableName, _ table: ScriptSurvey.Table) -> [Guard] {
-        var guards = [
-            ColumnGuard.make(for: name, table.columns.filter(table.names)),
-            Guard(
-                if: "EXISTS(SELECT 1 FROM information_schema.TABLES WHERE \(Self.condition(name))\n"
-                    + "  AND ENGINE IN (SELECT ENGINE FROM information_schema.ENGINES WHERE TRANSACTIONS='NO'))",
-                "This table cannot roll back after a conflict. Check its rows with flashback --verify, then use --plain: \(name.quoted)"),
-        ]
+        var guards = [ColumnGuard.make(for: name, table)]
+        if let engine = Self.engine(of: name, table) { guards.append(engine) }
+        if !table.insertedColumns.isEmpty {
+            guards.append(
+                Guard(
+                    "The SQL would delete rows without comparing a new column. Add --schema, or use flashback --repair",
+                    naming: "TABLE_NAME,'.',COLUMN_NAME",
+                    from:
+                        "information_schema.COLUMNS WHERE \(Self.condition(name)) AND EXTRA NOT REGEXP '\(Self.generated)|auto_increment'\n"
+                        + "  AND COLUMN_NAME NOT IN (\(Self.list(table.insertedColumns)))"))
+        }
+        if survey.restoredRows[name] != nil {
+            guards.append(
+                Guard(
+                    if: ScriptVariable.hasRestoredRows(of: name),
+                    "The deleted rows exist, so this SQL may have run before. If they were duplicates, use --plain: \(name.quoted)"))
+        }
         if !firesTriggers { guards += Self.triggers(of: name, table.kinds) }
         if let rows = generatedColumns(of: name, table) {
             guards.append(
@@ -121,6 +147,27 @@ struct ScriptGuards: Sendable {
         }
         if lacksZone, let zone = Self.zone(of: name, table.columns) { guards.append(zone) }
         return guards
+    }
+
+    /// A table that cannot roll back needs a ``LockedTransaction``. That does not find a duplicate in another key than the primary key.
+    private static func engine(of name: TableName, _ table: ScriptSurvey.Table) -> Guard? {
+        var isUnsafe =
+            "EXISTS(SELECT 1 FROM information_schema.TABLES WHERE \(condition(name))\n"
+            + "  AND ENGINE IN (SELECT ENGINE FROM information_schema.ENGINES WHERE TRANSACTIONS='NO'))"
+        if !table.needsRollback {
+            guard table.kinds != [.insert] else { return nil }
+            let kept = Set(table.columns.filter { !$0.isGenerated && !table.changes($0) }.compactMap(\.name))
+            let key = table.lacksKey ? [] : table.keyColumns
+            isUnsafe += """
+
+                  AND EXISTS(SELECT 1 FROM information_schema.STATISTICS WHERE \(condition(name)) AND NON_UNIQUE=0 GROUP BY INDEX_NAME
+                  HAVING MAX(COLUMN_NAME IN (\(list(kept))) IS NOT TRUE)
+                  AND SUM((COLUMN_NAME IN (\(list(key))) AND SUB_PART IS NULL) IS TRUE)<\(max(1, key.count)))
+                """
+        }
+        return Guard(
+            if: isUnsafe,
+            "This table cannot roll back after a conflict. Check its rows with flashback --verify, then use --plain: \(name.quoted)")
     }
 
     private static func triggers(of name: TableName, _ kinds: Set<RowsEvent.Action>) -> [Guard] {

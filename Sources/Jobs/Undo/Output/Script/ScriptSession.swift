@@ -38,16 +38,24 @@ struct ScriptSession {
 
     /// Ends the open transaction, if there is one.
     ///
-    /// - Parameter gtid: See ``StatementChain/commit(gtid:in:)``.
-    mutating func commit(gtid: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0), in sink: inout ByteSink) {
+    /// See ``StatementChain/commit(gtid:stop:in:)`` for the parameters.
+    mutating func commit(gtid: UnsafeRawBufferPointer, stop: StaticString?, in sink: inout ByteSink) {
         guard exchange(&isInTransaction, with: false) else { return }
         while let (variable, rows) = laterChecks.popLast() { rows.withUnsafeBytes { checkChildren(variable, of: $0, in: &sink) } }
-        if isGuarded { chain.commit(gtid: gtid, in: &sink) } else { sink.append("COMMIT;\n") }
+        if isGuarded { chain.commit(gtid: gtid, stop: stop, in: &sink) } else { sink.append("COMMIT;\n") }
     }
+
+    /// See ``StatementChain/enclosesWrites``.
+    mutating func encloseWrites(_ encloses: Bool) { chain.enclosesWrites = encloses }
+
+    /// See ``StatementChain/beginWrite(in:)``.
+    func beginWrite(in sink: inout ByteSink) { chain.beginWrite(in: &sink) }
 
     /// Ends a statement that changes a row. A plain one is complete already.
     @inline(__always)
-    mutating func endWrite(isInsert: Bool, in sink: inout ByteSink) { if isGuarded { chain.endWrite(isInsert: isInsert, in: &sink) } }
+    mutating func endWrite(isInsert: Bool, rowCount: Int = 1, in sink: inout ByteSink) {
+        if isGuarded { chain.endWrite(isInsert: isInsert, rowCount: rowCount, in: &sink) }
+    }
 
     /// See ``StatementChain/beginCheck(in:)``.
     mutating func beginCheck(in sink: inout ByteSink) { if isGuarded { chain.beginCheck(in: &sink) } }
@@ -81,6 +89,21 @@ struct ScriptSession {
         let more = hasPlainBackslashes ? ",NO_BACKSLASH_ESCAPES" : ""
         let strict = hasPlainBackslashes ? "CONCAT(\(ScriptGuards.strictMode),'\(more)')" : ScriptGuards.strictMode
         sink.append(utf8: "@@SESSION.sql_mode=\(isStrict ? strict : "'\(RowSession.sqlMode)\(more)'");\n")
+    }
+
+    /// Appends the statements that stop the script if the last write has stored other values than it was given. Outside of strict mode,
+    /// the server only warns of that.
+    ///
+    /// - Parameter query: Finds the row if it is right.
+    mutating func checkStored(_ query: borrowing ByteSink, in sink: inout ByteSink) {
+        chain.beginSetting(in: &sink)
+        sink.append("@kingbus_warned=@@SESSION.warning_count;\n")
+        chain.beginCheck(in: &sink)
+        sink.append(contentsOf: ScriptStop.head)
+        sink.append("@kingbus_ok AND @kingbus_warned AND NOT EXISTS(")
+        sink.append(query)
+        sink.append("),CONCAT(@kingbus_done,' transaction(s) undone. In the next one, a value does not fit its column. ")
+        sink.append("Use flashback --repair'),'OFF');\n")
     }
 
     /// Like ``checkChildren(_:of:in:)``, but before the next such call for the table, or before the commit. A binlog has the cascaded changes

@@ -5,6 +5,8 @@ import LogFormat
 enum ScriptVariable {
     /// True if a column has ON UPDATE CURRENT_TIMESTAMP.
     static func isStamp(_ column: String, of table: TableName) -> String { name("stamp", table.quoted + SQLText.identifier(column)) }
+    /// True if a table has the rows of ``ScriptSurvey/restoredRows``.
+    static func hasRestoredRows(of table: TableName) -> String { name("restored", table.quoted) }
     /// The value of foreign_key_checks for UPDATEs whose cascades are in the binlog.
     static func checksUpdates(of table: TableName) -> String { name("checks", table.quoted) }
     /// The text of the statement that stops the script if rows of a table have child rows.

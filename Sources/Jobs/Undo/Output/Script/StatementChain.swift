@@ -17,13 +17,19 @@ struct StatementChain {
     private enum Link {
         /// `@kingbus_ok` is up to date.
         case recorded
-        /// It must have changed a row.
+        /// It must have changed ``StatementChain/writtenCount`` rows.
         case write
         /// It must not have failed.
         case check
     }
 
     private var last = Link.recorded
+    private var writtenCount = 1
+    /// Whether writes are in version comments: see ``LockedTransaction``.
+    var enclosesWrites: Bool = false
+
+    /// Begins a statement that records whether the check before it has succeeded.
+    static let afterCheck: StaticString = "SET @kingbus_ok=@kingbus_ok AND ROW_COUNT()=0"
 
     /// Counts the transaction before it if that was committed, and begins a transaction.
     static let begin: StaticString =
@@ -53,18 +59,29 @@ struct StatementChain {
     private func appendCondition(to sink: inout ByteSink) {
         switch last {
         case .recorded: sink.append("@kingbus_ok")
-        case .write: sink.append("ROW_COUNT()>0")
+        case .write where writtenCount == 1: sink.append("ROW_COUNT()>0")
+        case .write:
+            sink.append("ROW_COUNT()=")
+            sink.append(decimal: UInt64(writtenCount))
         case .check: sink.append("@kingbus_ok AND ROW_COUNT()=0")
         }
     }
 
+    /// Must be called before a statement of ``GuardedTable/write(_:newKey:_:into:)`` if ``enclosesWrites`` may be true.
+    func beginWrite(in sink: inout ByteSink) { if enclosesWrites { sink.append("/*! ") } }
+
     /// Ends a statement of ``GuardedTable/write(_:newKey:_:into:)``.
+    ///
+    /// - Parameter rowCount: The rows that it must change.
     @inline(__always)
-    mutating func endWrite(isInsert: Bool, in sink: inout ByteSink) {
-        sink.append(isInsert ? " FROM DUAL WHERE " : " AND ")
+    mutating func endWrite(isInsert: Bool, rowCount: Int, in sink: inout ByteSink) {
+        if isInsert { sink.append(" FROM DUAL WHERE ") } else { sink.append(" AND ") }
         appendCondition(to: &sink)
-        sink.append(isInsert ? ";\n" : " LIMIT 1;\n")
-        last = .write
+        // Each condition of a statement for several rows has the whole key.
+        if !isInsert, rowCount == 1 { sink.append(" LIMIT 1") }
+        if enclosesWrites { sink.append(" */") }
+        sink.append(";\n")
+        (last, writtenCount) = (.write, rowCount)
     }
 
     /// Begins a SET whose assignments cannot fail. The caller appends them.
@@ -87,11 +104,14 @@ struct StatementChain {
         last = .check
     }
 
-    /// - Parameter gtid: That of the undone transaction, for the message; it may be empty. A repair must not select the later ones again.
-    mutating func commit(gtid: UnsafeRawBufferPointer, in sink: inout ByteSink) {
+    /// - Parameters:
+    ///   - gtid: That of the undone transaction, for the message; it may be empty. A repair must not select the later ones again.
+    ///   - stop: The message after the number of undone transactions; nil for the usual one.
+    mutating func commit(gtid: UnsafeRawBufferPointer, stop: StaticString?, in sink: inout ByteSink) {
         sink.append("SET autocommit=IF(")
         appendCondition(to: &sink)
-        sink.append(",'ON',CONCAT(@kingbus_done,@kingbus_stop")
+        sink.append(",'ON',CONCAT(@kingbus_done,")
+        if let stop { sink.append(utf8: "'\(stop)'") } else { sink.append("@kingbus_stop") }
         if !gtid.isEmpty {
             sink.append(",', up to ")
             sink.append(gtid.bytes)

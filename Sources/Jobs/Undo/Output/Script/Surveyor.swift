@@ -3,60 +3,77 @@ import Common
 
 /// Makes a ``ScriptSurvey`` from row events. It does little for an event that is like an earlier one.
 struct Surveyor {
+    /// All that the survey takes from an event, except its rows.
+    private struct Head: Equatable {
+        var action: RowsEvent.Action
+        var flags: RowsEvent.Flags
+        var mayBeParent: Bool
+        var canRollBack: Bool
+    }
+
     private final class Seen {
         /// It is kept so that no other plan gets its address.
         let plan: RowPlan
         let name: TableName
         let hasReferencedFlag: Bool
-        @exclusivity(unchecked) var heads: [(action: RowsEvent.Action, flags: RowsEvent.Flags, mayBeParent: Bool)] = []
-        @exclusivity(unchecked) var isChanged: [Bool]
+        @exclusivity(unchecked) var heads: [Head] = []
+        @exclusivity(unchecked) var values: ValueSurvey
 
         init(_ plan: RowPlan) {
             self.plan = plan
             name = TableName(plan.table)
             hasReferencedFlag = plan.table.hasReferencedFlag
-            isChanged = plan.table.columns.map { _ in false }
+            values = ValueSurvey(plan.table)
         }
     }
 
     private static let maxPlans = 1024
 
-    private(set) var survey = ScriptSurvey()
+    /// False inside a transaction of tables that cannot roll back.
+    var canRollBack: Bool = true
+
+    private var survey = ScriptSurvey()
     private var seen: [ObjectIdentifier: Seen] = [:]
     private var last: Seen?
     /// The server whose TABLE_MAP events show which tables are referenced; nil if none does.
     private var flaggingServerID: UInt32?
+    /// The tables with the flag for referenced tables that the open statement has changed.
+    private var flagged: [Seen] = []
+    private var lastCompanions: [Seen] = []
 
     mutating func enter(_ format: FileFormat) { flaggingServerID = format.flagsReferences ? format.serverID : nil }
 
+    /// Must be called between the events of two statements.
+    @inline(__always)
+    mutating func endStatement() {
+        guard !flagged.isEmpty else { return }
+        if flagged.count > 1, !flagged.elementsEqual(lastCompanions, by: ===) {
+            lastCompanions = flagged
+            for table in flagged { survey.tables[table.name, default: ScriptSurvey.Table()].companions.formUnion(flagged.map(\.name)) }
+        }
+        flagged.removeAll(keepingCapacity: true)
+    }
+
     /// Returns the survey of the events since the last call.
-    mutating func removeSurvey() -> ScriptSurvey { exchange(&survey, with: ScriptSurvey()) }
+    mutating func removeSurvey() -> ScriptSurvey {
+        endStatement()
+        return exchange(&survey, with: ScriptSurvey())
+    }
 
     /// - Returns: Whether all rows were read.
     mutating func record(_ bytes: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) -> Bool {
         let table = find(plan.plan)
-        let (action, flags) = (plan.event.action.kind, plan.event.flags)
-        let mayBeParent = table.hasReferencedFlag || header.serverID != flaggingServerID
-        if !table.heads.contains(where: { $0 == (action, flags, mayBeParent) }) {
-            table.heads.append((action, flags, mayBeParent))
-            record(plan.event, of: plan.plan.table, mayBeParent: mayBeParent)
+        let head = Head(
+            action: plan.event.action.kind, flags: plan.event.flags,
+            mayBeParent: table.hasReferencedFlag || header.serverID != flaggingServerID, canRollBack: canRollBack)
+        if !table.heads.contains(head) {
+            table.heads.append(head)
+            record(plan.event, head, of: plan.plan.table)
         }
-        guard action == .update else { return false }
-        var rows = try RowReader(bytes, event: plan.event, plan: plan.plan)
-        var isChanged = exchange(&table.isChanged, with: [])
-        defer { table.isChanged = isChanged }
-        while try rows.next() {
-            for index in 0..<rows.afterCount {
-                let value = rows.after(index)
-                let column = value.columnIndex
-                guard !isChanged[column] else { continue }
-                let before = rows.beforeCount == rows.afterCount ? index : rows.beforeIndex(of: column)
-                if let before, rows.before(before).isSame(as: value) { continue }
-                isChanged[column] = true
-                if let name = plan.plan.table.columns[column].name {
-                    survey.tables[table.name, default: .init()].changedColumns.insert(name)
-                }
-            }
+        if table.hasReferencedFlag, !flagged.contains(where: { $0 === table }) { flagged.append(table) }
+        guard table.values.needsRows(of: head.action) else { return false }
+        if try table.values.record(bytes, plan) {
+            survey.tables[table.name, default: ScriptSurvey.Table()].formUnion(table.values.findings(in: plan.plan.table))
         }
         return true
     }
@@ -69,7 +86,7 @@ struct Surveyor {
         return found
     }
 
-    private mutating func record(_ event: RowsEvent, of map: TableMapEvent, mayBeParent: Bool) {
+    private mutating func record(_ event: RowsEvent, _ head: Head, of map: TableMapEvent) {
         var table = ScriptSurvey.Table()
         for (index, column) in map.columns.enumerated() where !column.isHidden {
             let isPresent = event.hasBefore && event.beforeColumns[bit: index] || event.hasAfter && event.afterColumns[bit: index]
@@ -77,12 +94,14 @@ struct Surveyor {
             let mayBeHidden = index == 0 && map.hasGeneratedKey
             if isPresent, !mayBeHidden, column.name != nil { table.columns.insert(column) }
         }
+        if head.action == .insert { table.insertedColumns = Set(map.columns.compactMap(\.name)) }
         table.keyColumns = Set(map.primaryKey.compactMap { map.columns[$0.column].name })
         table.lacksKey = map.primaryKey.isEmpty || map.primaryKey.contains { map.columns[$0.column].isGenerated }
-        table.kinds = [event.action.kind]
+        table.kinds = [head.action]
         if event.wasUnchecked { table.uncheckedKinds = table.kinds }
         table.hasLoggedCascades =
-            event.action.kind == .update && mayBeParent && flaggingServerID != nil && event.flags.contains(.showsCascades)
+            head.action == .update && head.mayBeParent && flaggingServerID != nil && event.flags.contains(.showsCascades)
+        table.needsRollback = head.canRollBack
         survey.tables[TableName(map), default: ScriptSurvey.Table()].formUnion(table)
         if !UndoTable.knowsNames(of: map) { survey.lacksNames = true }
     }
@@ -97,12 +116,13 @@ struct SurveyOutput: ReversedOutput {
 
     static var takesTables: Bool { false }
     mutating func enter(_ format: FileFormat) { surveyor.enter(format) }
+    mutating func beginWithoutRollback() { surveyor.canRollBack = false }
     func beginStatement() {}
     func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     func makeRoom() {}
-    func endStatement() {}
-    func endTransaction() {}
-    func finish() { deliver(surveyor.survey) }
+    mutating func endStatement() { surveyor.endStatement() }
+    mutating func endTransaction() { surveyor.canRollBack = true }
+    mutating func finish() { deliver(surveyor.removeSurvey()) }
 
     mutating func undo(_ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
         _ = try surveyor.record(event, header, plan)
