@@ -74,6 +74,23 @@ import Testing
     }
 
     @Test(
+        "an unknown default of an added column stops a repair, but never a rewind",
+        arguments: [UndoMode.repair, .rewind(.lastTransactions)])
+    func unloggedDefault(mode: UndoMode) throws {
+        var script = BinlogScript()
+        script.begin()
+        script.table(1, "a", [.tiny("id")])
+        script.rows(.deleteRows, 1, [[1]])
+        script.commit()
+        let folder = try TemporaryFolder()
+        let (plan, examined) = try UndoEngine(output: .sql).examine([folder.write(script.bytes)])
+        var verdict = examined
+        let added = UndoEngine.UnloggedStatement(table: TableName(database: "shop", table: "a"), addedColumns: ["v"], text: "")
+        try UndoEngine(mode).checkDefaults(of: [added], plan, &verdict)
+        #expect((verdict.outcome == .reversible) == mode.isRewind)
+    }
+
+    @Test(
         "sql uses today's names of columns, and restores their old values",
         arguments: [
             (

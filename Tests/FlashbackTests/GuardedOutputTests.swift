@@ -46,18 +46,17 @@ import Testing
         #expect(text.contains(column == 0 ? "SET `id`=2, `price`=20 WHERE" : "SET `price`=20, `stock`=5 WHERE"))
     }
 
-    @Test("all rows of a large transaction that cannot roll back are checked before the first one is changed")
-    func lockedTransaction() throws {
+    @Test("a table must be able to roll back, unless each of its transactions has one row", arguments: [[1], [2], [1, 1]], [false, true])
+    func withoutRollback(rowsOfEvents: [UInt8], isOneTransaction: Bool) throws {
         var script = BinlogScript()
-        script.begin()
-        script.table(1, "a", columns: 3, names: ["id", "price", "stock"], key: [0, 1])
-        for id in UInt8(0)..<120 { script.rows(.writeRows, 1, isLast: id == 119, columnCount: 3, (0..<120).map { [id, $0, 5] }) }
-        script.query("COMMIT")
-        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
-        let kinds = text.split(separator: "\n").compactMap { line in
-            ["LOCK", "SET @kingbus_ok=@kingbus_ok AND ROW_COUNT()=0 AND (SELECT", "/*! DELETE", "UNLOCK"].firstIndex { line.hasPrefix($0) }
+        for (event, count) in rowsOfEvents.enumerated() {
+            if event == 0 || !isOneTransaction { script.begin() }
+            script.table(1, "a", columns: 3, names: ["id", "price", "stock"], key: [0, 1])
+            script.rows(.writeRows, 1, columnCount: 3, (0..<count).map { [UInt8(event), $0, 5] })
+            if event == rowsOfEvents.count - 1 || !isOneTransaction { script.query("COMMIT") }
         }
-        #expect(kinds == [0] + Array(repeating: 1, count: 120 * 120) + Array(repeating: 2, count: 120 * 120) + [3])
+        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        #expect(text.contains("cannot roll back") == (rowsOfEvents == [2] || rowsOfEvents == [1, 1] && isOneTransaction))
     }
 
     @Test(

@@ -45,6 +45,13 @@ import Testing
         #expect(text.contains("INSERT shop.other (1 row)") && text.contains("use --table shop.accounts,shop.other"), "\(text)")
     }
 
+    @Test func `a check gives its verdict, with a warning`() async throws {
+        let folder = try TemporaryFolder()
+        let arguments = ["--check", "--format", "json", "--table", "shop.accounts", try folder.write(Self.script().bytes)]
+        let result = try await Command.run(Repository.program("flashback"), arguments)
+        #expect(result.status == .code(0) && result.text.hasPrefix("{") && result.text.contains("--exclude-rest"), "\(result.errors)")
+    }
+
     @Test func `an option can say that the rest stays`() throws {
         #expect(try Self.refusal(Self.script()) { $0.repairSettings.excludesRest = true } == nil)
         #expect(try Self.refusal(Self.script()) { $0.engine.rows.excludedTables = [TablePattern("other")] } == nil)

@@ -38,7 +38,8 @@ import Testing
         let refused = try verdict(inputs)
         #expect(refused.outcome == .irreversible && refused.blockers.map { $0.reason.contains("continues in binlog.000002") } == [true])
         #expect(VerdictText.advice(refused, isOfErrant: false)?.contains("--trust-values") == true)
-        #expect(try verdict(inputs) { $0.trustsValues = true }.outcome == .reversible)
+        let trusted = try verdict(inputs) { $0.trustsValues = true }
+        #expect(trusted.outcome == .reversible && trusted.warnings.contains { $0.contains("continues in binlog.000002") })
         for isPlain in [false, true] { #expect(try verdict(inputs) { ($0.output, $0.isPlain) = (.sql, isPlain) }.outcome == .reversible) }
     }
 
@@ -46,9 +47,11 @@ import Testing
     func `later files in the same directory are read`(row: UInt8, isBetween: Bool) throws {
         let (first, last) = (try file(1, row: 1), try file(3, row: 3, isClosed: false))
         try file(2, row: row)
-        let verdict = try verdict(isBetween ? [first, last] : [first])
-        #expect(verdict.blockers.map(\.gtid) == (row == 1 ? ["\(Self.source):2"] : []))
-        #expect(verdict.transactionCount == 1 && verdict.warnings == [])
+        for trustsValues in [false, true] {
+            let verdict = try verdict(isBetween ? [first, last] : [first]) { $0.trustsValues = trustsValues }
+            #expect(verdict.blockers.map(\.gtid) == (row == 1 ? ["\(Self.source):2"] : []))
+            #expect(verdict.transactionCount == 1 && verdict.warnings == [])
+        }
     }
 
     @Test func `a missing file between the inputs matters only after a selected change`() throws {

@@ -31,6 +31,25 @@ import Testing
         return script
     }
 
+    @Test("a table whose labels are unknown is not passed over")
+    func unknownLabels() throws {
+        var script = BinlogScript()
+        for (id, name, labels) in [(1, "a", ["open", "paid"]), (2, "b", [])] as [(UInt8, String, [String])] {
+            script.begin()
+            script.table(id, name, [.tiny("id"), .enumeration("state", labels)])
+            script.rows(.writeRows, id, columnCount: 2, [[1, 2]])
+            script.commit()
+        }
+        let folder = try TemporaryFolder()
+        let inputs = [try folder.write(script.bytes)]
+        var undo = try Self.undo("state=paid")
+        let verdict = try undo.examine(inputs).verdict
+        #expect(verdict.outcome == .undecidable && verdict.warnings.contains { $0.contains("shop.b was not searched") })
+        undo = try Self.undo("state=paid")
+        undo.rows.excludedTables = [TablePattern("b")]
+        #expect(try undo.examine(inputs).verdict.outcome == .reversible)
+    }
+
     @Test("a row without columns is refused, and bytes after it do no harm")
     func rowWithoutColumns() throws {
         var script = BinlogScript()

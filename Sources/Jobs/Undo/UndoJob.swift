@@ -110,11 +110,18 @@ package struct UndoJob {
         undo = try prepared(undo, for: server)
         // Obstacles to SQL output, such as triggers, do not prevent a comparison.
         if mode.comparesRows { undo.output = .binlog }
-        let (plan, verdict) = try undo.examine(inputs)
+        let (plan, examined) = try undo.examine(inputs)
+        var verdict = examined
         // A statement that cannot be undone may be the only change of a table.
         if verdict.outcome == .reversible { try undo.checkSelection() }
         if verdict.outcome == .reversible, server == nil, !undo.isPlain {
-            try checkTransactionsAreWhole(in: ExaminedLog(undo: undo, plan: plan, verdict: verdict), on: nil)
+            do throws(ToolError) {
+                try checkTransactionsAreWhole(in: ExaminedLog(undo: undo, plan: plan, verdict: verdict), on: nil)
+            } catch {
+                // A check writes nothing, and its caller expects a verdict.
+                guard mode == .check, error.code == .usage else { throw error }
+                verdict.warn(error.reason + (error.hint.map { "; \($0)" } ?? ""))
+            }
         }
         logLine(verdict)
         if mode != .check, let advice = VerdictText.advice(verdict, isOfErrant: undo.mustBeTail) { logLine(.error, advice) }

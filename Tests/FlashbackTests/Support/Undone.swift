@@ -4,10 +4,9 @@ import Common
 @testable import Undo
 
 extension UndoEngine {
-    /// Only row changes: statements in a file are ignored, and so are later files.
+    /// Only row changes: statements in a file are ignored.
     static var rowsOnly: UndoEngine {
         var undo = UndoEngine(output: .binlog)
-        undo.trustsValues = true
         undo.rows.changes = [.insert, .update, .delete]
         return undo
     }

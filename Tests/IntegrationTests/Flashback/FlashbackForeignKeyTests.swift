@@ -69,9 +69,11 @@ extension IntegrationTests.Flashback {
 
         let folder = try TemporaryFolder("undo")
         try await server.query("SET foreign_key_checks=0; INSERT INTO fb.parent VALUES (1, 1); INSERT INTO fb.child VALUES (10, 1)")
-        // The later changes are undone by then, which the binlog does not show.
+        // The later changes are undone by then, which the binlog does not show. A copy of a file is read without them.
         for number in [4, 2] {
-            try await Self.flashback(["--output", "binlog", "--trust-values", "-o", folder.path("undo"), server.binlog(number)])
+            let copy = folder.path("copy-\(number)")
+            try FileManager.default.copyItem(atPath: server.binlog(number), toPath: copy)
+            try await Self.flashback(["--output", "binlog", "--trust-values", "-o", folder.path("undo"), copy])
             try await Self.replay(folder.path("undo"), into: server)
         }
         #expect(try await server.query(sums) == before)

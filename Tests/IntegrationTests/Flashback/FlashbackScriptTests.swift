@@ -14,7 +14,7 @@ extension IntegrationTests {
             try await bench.comparesRows()
             try await bench.checksColumns()
             try await bench.checksValues()
-            try await bench.locksTables()
+            try await bench.leavesNoHalfWithoutRollback()
             try await bench.runsOnce()
             try await bench.checksTriggers()
             try await bench.checksForeignKeys()
@@ -172,30 +172,30 @@ private struct ScriptBench {
         }
     }
 
-    func locksTables() async throws {
+    func leavesNoHalfWithoutRollback() async throws {
         func items(_ keys: String, _ engine: String = "MyISAM") -> String {
             "CREATE TABLE t (id INT, s VARCHAR(9) \(keys)) ENGINE=\(engine); INSERT INTO t VALUES (1, 'a'), (2, '*/'), (3, '/*')"
         }
-        let (keyed, conflict) = (items(", PRIMARY KEY (id)"), "0 transaction(s) undone. The next one is not, because a row was changed")
-        // Some statements change a row twice, or give its key to the next one.
-        let mistakes = """
-            INSERT INTO t VALUES (4, 'b'), (4, 'c') ON DUPLICATE KEY UPDATE s='d'; REPLACE INTO t VALUES (1, 'e'), (1, 'e');
-            UPDATE t SET id=id+1 ORDER BY id DESC; UPDATE t SET s='f' WHERE id=2; DELETE FROM t
-            """
+        let (keyed, refusal) = (items(", PRIMARY KEY (id)"), "Nothing was changed. This table cannot roll back")
+        let singleRows = "INSERT INTO t VALUES (4, 'b'); UPDATE t SET s='f' WHERE id=2; DELETE FROM t WHERE id=3"
         for engine in ["MyISAM", "MEMORY"] + (server.tested.isMySQL ? [] : ["Aria"]) {
-            try await undo(items(", PRIMARY KEY (id)", engine), mistakes)
+            try await undo(items(", PRIMARY KEY (id)", engine), singleRows)
+            try await undo(items(", PRIMARY KEY (id)", engine), "UPDATE t SET s='x'; \(singleRows)", stop: refusal)
         }
-        try await undo(items(""), mistakes)
-        // The conflict is in the row that is undone last.
-        try await undo(keyed, "UPDATE t SET s='x'", later: "UPDATE t SET s='y' WHERE id=1", stop: conflict)
-        try await undo(keyed, "DELETE FROM t", later: "INSERT INTO t VALUES (1, 'y')", stop: conflict)
-        try await undo(items(""), "INSERT INTO t VALUES (4, 'b'), (4, 'b')", later: "DELETE FROM t WHERE id=4 LIMIT 1", stop: conflict)
-        let unique = items(", PRIMARY KEY (id), UNIQUE (s)")
-        try await undo(unique, "DELETE FROM t", stop: "cannot roll back")
-        try await undo(unique, "UPDATE t SET id=id+10; INSERT INTO t VALUES (4, 'b'), (5, 'c')")
-        // The lock must not commit the half of the transaction before it.
+        try await undo(items(""), singleRows)
+        try await undo(keyed, "UPDATE t SET s='x' WHERE id=1", later: "UPDATE t SET s='y'", stop: "The next one is not, because a row")
+        try await undo(items(", UNIQUE (s)"), "DELETE FROM t WHERE id=1", later: "UPDATE t SET s='a' WHERE id=2", stop: "Duplicate entry")
+        let (nullable, notNull) = ("\(keyed); UPDATE t SET s=NULL WHERE id=2", "ALTER TABLE t MODIFY s VARCHAR(9) NOT NULL")
+        try await undo(nullable, "DELETE FROM t", later: notNull, stop: refusal)
+        try await undo(nullable, "DELETE FROM t WHERE id=2", later: notNull, stop: "cannot be null")
+        try await undo(keyed, "DELETE FROM t", later: "ALTER TABLE t ENGINE=InnoDB")
+        // The empty label keeps the row out of strict mode, so the server would cut the text.
         try await undo(
-            "\(keyed); CREATE TABLE c (id INT PRIMARY KEY)", "DELETE FROM t; INSERT INTO c VALUES (1), (2)",
+            "SET sql_mode=''; CREATE TABLE t (id INT PRIMARY KEY, e ENUM('a'), s TEXT) ENGINE=MyISAM; INSERT INTO t VALUES (1, 'z', 'long')",
+            "DELETE FROM t", later: "ALTER TABLE t MODIFY s VARCHAR(2)", stop: "cannot roll back a wrong value")
+        // The write must not follow the half of the transaction before it.
+        try await undo(
+            "\(keyed); CREATE TABLE c (id INT PRIMARY KEY)", "DELETE FROM t WHERE id=1; INSERT INTO c VALUES (1), (2)",
             later: "DELETE FROM c WHERE id=1", stop: "is rolled back")
         _ = try await prepare(keyed, "UPDATE t SET s='x' WHERE id=1", [])
         let text = try String(contentsOfFile: script, encoding: .utf8)
@@ -251,11 +251,12 @@ private struct ScriptBench {
         if server.tested.isMySQL { try await undo(family, "DELETE FROM t WHERE id=1", stop: areLogged ? nil : "may have cascaded") }
         if server.tested.isMySQL {
             let dropped = "ALTER TABLE c DROP FOREIGN KEY c_ibfk_1"
-            try await undo(family, "DELETE FROM t WHERE id=1", later: dropped, stop: areLogged ? nil : "a foreign key that was dropped")
+            try await undo(family, "DELETE FROM t WHERE id=1", later: dropped, stop: areLogged ? nil : "a dropped foreign key")
             let plain = Self.family("")
             try await undo(plain, "DELETE FROM c; DELETE FROM t")
             try await undo(plain, "DELETE c, t FROM c JOIN t ON t.id=2")
-            try await undo(plain, "DELETE FROM c WHERE p IN (SELECT id FROM t)", options: ["--schema", server.url])
+            try await undo(plain, "DELETE FROM c WHERE p IN (SELECT id FROM t)")
+            try await undo(plain, "DELETE c FROM c JOIN t ON t.id=c.p")
         }
         try await undo(Self.family("ON UPDATE SET NULL"), newKey, stop: areLogged ? nil : "may have changed child rows")
         try await undo(family, newKey)

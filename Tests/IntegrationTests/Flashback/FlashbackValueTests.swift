@@ -237,7 +237,8 @@ private struct ValueBench {
                 #expect(result.errors.contains(message), "\(result.errors)")
                 #expect(try await server.query("SELECT * FROM v.t").isEmpty)
             }
-            #expect(try await undoBySQL(file).status == .code(0))
+            #expect(try await undoBySQL(file).errors.contains("Nothing was changed. This table was altered"))
+            #expect(try await undoBySQL(file, ["--plain"]).status == .code(0))
             let verified = try await flashback(["--verify", url, "--undone", file], expecting: 5)
             #expect(verified.text.contains(message) && verified.text.count { $0 == "\n" } == 1, "\(verified.text)")
         }

@@ -6,6 +6,7 @@ import LogFormat
 ///
 /// A later change counts only if it is the exact reverse, and is in ``Plan/scriptEvents``. The reverse alone proves nothing: a returned item
 /// also brings a stock back to its old value. If equal changes leave open which one was undone, none counts, and their rows conflict.
+/// Changes before the selection are not read. Without a key, one of them may be equal, so ``ChangeIntake`` reports a conflict.
 final class ScriptRollbacks {
     /// What is stored for each set of equal changes.
     private enum Fact: UInt64, CaseIterable {

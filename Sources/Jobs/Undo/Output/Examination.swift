@@ -37,7 +37,7 @@ struct Examination: SharedOutput, ~Copyable {
     }
 
     static var takesTables: Bool { false }
-    mutating func beginWithoutRollback() { surveyor?.canRollBack = false }
+    mutating func beginWithoutRollback() { surveyor?.beginWithoutRollback() }
     mutating func beginStatement() {}
     mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func makeRoom() throws(ToolError) { if let error = queue.error { throw error } }
@@ -60,7 +60,7 @@ struct Examination: SharedOutput, ~Copyable {
 
     mutating func endTransaction() {
         findings.endTransaction()
-        surveyor?.canRollBack = true
+        surveyor?.endTransaction()
     }
 
     mutating func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) throws(CodecError) {

@@ -192,7 +192,7 @@ final class GuardedTable {
     /// Appends the condition that finds an inserted or updated row, unless it was changed since.
     ///
     /// - Precondition: ``findChanges(_:_:)`` has just returned true for the row.
-    func writeCondition(_ row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) {
+    private func writeCondition(_ row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) {
         guard row.event.hasBefore else { return writeCondition(ofInserted: row, &writer, into: &sink) }
         guard writeKey(row, &writer, into: &sink) else { return }
         for assignment in assignments where assignment.isChanged {

@@ -36,11 +36,11 @@ struct SQLOutput: SharedOutput, ~Copyable {
             do throws(ToolError) {
                 try queue.awaitTurn(of: number)
                 try file.append(bytes)
-            } catch { fail(error) }
+            } catch {
+                self.error = error
+                hasFailed = true
+            }
         }
-
-        /// Nothing more is written afterwards.
-        func fail(_ error: ToolError) { if !exchange(&hasFailed, with: true) { self.error = error } }
     }
 
     private let destination: Destination
@@ -62,13 +62,6 @@ struct SQLOutput: SharedOutput, ~Copyable {
     private let givesNewKeys: Bool
     /// Nil for plain statements.
     private var guarded: GuardedTables?
-    private let temporaryFolder: String?
-    /// False inside a transaction of tables that cannot roll back, unless the statements are plain.
-    private var canRollBack = true
-    /// It is made for the first such transaction.
-    private var locked: LockedTransaction?
-    /// The state at the beginning of such a transaction, while ``sink`` is exchanged for its ``LockedTransaction/writes``.
-    private var sessionAtLock: ScriptSession?
 
     /// See ``Plan/keepsLaterRows``, and the properties of ``UndoEngine``.
     struct Settings {
@@ -83,7 +76,6 @@ struct SQLOutput: SharedOutput, ~Copyable {
     init(_ file: SQLFile, _ queue: WorkQueue, _ settings: Settings) {
         givesNewKeys = settings.givesNewKeys
         guarded = settings.guards.map { GuardedTables($0) }
-        temporaryFolder = settings.guards?.temporaryFolder
         session = ScriptSession(isGuarded: settings.guards != nil, writers: settings.writerZone)
         foreignKeys = ForeignKeyChecks(keepsLaterRows: settings.keepsLaterRows)
         let destination = Destination(file, queue)
@@ -101,7 +93,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
     }
 
     static var takesTables: Bool { false }
-    mutating func beginWithoutRollback() { canRollBack = guarded == nil }
+    mutating func beginWithoutRollback() { session.canRollBack = guarded == nil }
     mutating func note(migration: TableMigration?) { guarded?.migration = migration }
     mutating func beginStatement() {}
     mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
@@ -130,7 +122,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
         }
         let gtid = eventStatements.unsafeBytes
         if guarded != nil {
-            commit(gtid: gtid)
+            session.commit(gtid: gtid, in: &sink)
             // `mysql` would send a comment on a line of its own as one more statement.
             sink.truncate(to: sink.count - 1)
             sink.append(" ")
@@ -148,29 +140,8 @@ struct SQLOutput: SharedOutput, ~Copyable {
     }
 
     mutating func endTransaction() {
-        commit(gtid: UnsafeRawBufferPointer(start: nil, count: 0))
-        (rowCount, canRollBack) = (0, true)
-    }
-
-    /// Begins a ``LockedTransaction``, unless one is open.
-    private mutating func lock() {
-        guard sessionAtLock == nil, let temporaryFolder else { return }
-        let locked = locked ?? LockedTransaction(temporaryFolder: temporaryFolder)
-        self.locked = locked
-        session.reset(in: &sink)
-        session.begin(in: &sink)
-        sessionAtLock = session
-        session.encloseWrites(true)
-        swap(&sink, &locked.writes.sink)
-    }
-
-    /// Ends the open transaction, if there is one.
-    private mutating func commit(gtid: UnsafeRawBufferPointer) {
-        guard !canRollBack, let locked, let start = sessionAtLock.take() else { return session.commit(gtid: gtid, stop: nil, in: &sink) }
-        session.commit(gtid: gtid, stop: locked.stop, in: &sink)
-        session.encloseWrites(false)
-        swap(&sink, &locked.writes.sink)
-        do throws(ToolError) { try locked.move(to: &sink, start) } catch { destination.fail(error) }
+        session.commit(gtid: UnsafeRawBufferPointer(start: nil, count: 0), in: &sink)
+        (rowCount, session.canRollBack) = (0, true)
     }
 
     mutating func finish() throws(ToolError) {
@@ -187,7 +158,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
     mutating func undo(
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
-        if canRollBack { session.begin(in: &sink) } else { lock() }
+        session.begin(in: &sink)
         let table = tables.table(plan)
         let guarded = guarded?.table(table, for: plan.event)
         var checks = guarded?.foreignKeyChecks(for: plan.event) ?? (foreignKeys.areMade(for: plan.event) ? .on : .off)
@@ -209,7 +180,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
         if event.byteCount <= Self.maxJointlyCheckedBytes, let check = childCheck.take() {
             try checkChildren(check, of: event, plan, table)
         }
-        if canRollBack, table.zoned == nil, childCheck == nil {
+        if session.canRollBack, table.zoned == nil, childCheck == nil {
             if plan.event.action == .insert, let guarded, guarded.deletesSeveralRows { return try delete(event, plan, guarded) }
             if event.byteCount <= Self.maxBufferedEventBytes, try undoBuffered(event, plan, table, guarded, newKey: newKey) { return }
         }
@@ -297,9 +268,10 @@ struct SQLOutput: SharedOutput, ~Copyable {
             guard Self.needsStatement(row, table) else { return }
         }
         let isLenient = guarded?.needsLenientMode(row) ?? false
-        if let guarded {
+        if guarded != nil {
+            // The values of these rows are checked only after the write.
+            if !session.canRollBack, isLenient || table.zoned != nil { session.requireRollback(of: TableName(table.map), in: &sink) }
             session.setSQLMode(isStrict: !isLenient, hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
-            if !canRollBack { locked?.add(row, of: guarded, getsNewKey: newKey != nil, &writer) }
         }
         eventStatements.removeAll(keeping: Self.bufferBytes)
         if let zoned = table.zoned, session.zone.appendSetting(for: row, zoned, into: &eventStatements) {

@@ -127,6 +127,10 @@ extension UndoEngine {
                     file: input.path, position: startPosition, reason: "cannot evaluate \(rows.conditionOptions) for some rows: \(cause)",
                     needsSchema: server == nil))
         }
+        if rows.sightings.has(.unsearched), let input = plan.inputs.first {
+            let reason = "cannot evaluate \(rows.conditionOptions) for a selected table, because its ENUM or SET labels are not known"
+            verdict.add(Verdict.Blocker(file: input.path, position: startPosition, reason: reason, needsSchema: schema == nil))
+        }
         for note in rows.sightings.notes(on: rows) { verdict.warn(note) }
         plan.history = schema?.history ?? preflight.planner.definitions.history
         if schema == nil { plan.naming = plan.history }

@@ -12,7 +12,7 @@ extension UndoEngine {
 
     /// Refuses to restore rows without `--use-defaults` if such a statement has added a column. Its default may have been changed since.
     func checkDefaults(of statements: [UnloggedStatement], _ plan: Plan, _ verdict: inout Verdict) throws(ToolError) {
-        guard mode.changesRows, !usesDefaults, verdict.outcome == .reversible, let input = plan.inputs.first else { return }
+        guard mode.isOnline, !usesDefaults, verdict.outcome == .reversible, let input = plan.inputs.first else { return }
         let undoing = try summary(plan).statements
         for statement in statements where undoing[statement.table]?.contains("INSERT") == true {
             guard let column = statement.addedColumns.first else { continue }

@@ -204,8 +204,8 @@ struct Planner: ~Copyable {
         for warning in keptStatements.warnings { verdict.warn(warning) }
         if options.mustBeTail { checkTail(order) }
         guard !undone.isEmpty else { return }
-        guard !writesBinlog else {
-            guard options.needsLaterRows, let next = order.nextFile, let path = plan.inputs.last?.path else { return }
+        guard !options.needsLaterRows else {
+            guard let next = order.nextFile, let path = plan.inputs.last?.path else { return }
             return doubtLaterRows("the binlog continues in \(next.name), which is not among the inputs", in: path, at: next.offset)
         }
         if !options.mustBeTail, !options.isGuarded, let next = order.nextFile {

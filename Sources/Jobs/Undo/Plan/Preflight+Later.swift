@@ -21,7 +21,8 @@ extension Preflight {
     /// - Parameter next: The next input; nil for the end of the log.
     mutating func readFollowing(before next: String?, _ inputs: SeekableInputs) throws(ToolError) {
         // A selected transaction must end in the inputs.
-        guard options.needsLaterRows, !planner.undone.isEmpty, split == nil, !xa.prepared.values.contains(where: \.isWanted),
+        guard options.writesBinlog, !options.mustBeTail, !planner.undone.isEmpty, split == nil,
+            !xa.prepared.values.contains(where: \.isWanted),
             let paths = lastFile.flatMap({ DefinitionWalk.files(after: $0, before: next) })
         else { return }
         isInLater = true

@@ -21,7 +21,8 @@ struct ScriptSurvey {
         var insertedColumns: Set<String> = []
         /// For FLOAT and DOUBLE columns: how many decimals the restored values need, if they need any.
         var decimals: [String: Int] = [:]
-        /// Whether some changes are undone without a ``LockedTransaction``.
+        /// False only if the table could not roll back when it was changed, and each of its transactions has one row. A single statement
+        /// for a single row changes all or nothing, even if the script is cut off or the server rejects a value.
         var needsRollback: Bool = false
         /// The tables that were changed by the same statements, if these had the flag for referenced tables.
         var companions: Set<TableName> = []
@@ -35,10 +36,9 @@ struct ScriptSurvey {
         }
 
         /// Whether a statement gives a column a value.
-        func assigns(_ column: TableMapEvent.Column) -> Bool { changes(column) || kinds.contains(.update) && column.mayBeStamp }
-
-        /// Whether a statement may give a column another value than it has.
-        func changes(_ column: TableMapEvent.Column) -> Bool { kinds.contains(.delete) || column.name.map(changedColumns.contains) == true }
+        func assigns(_ column: TableMapEvent.Column) -> Bool {
+            kinds.contains(.delete) || column.name.map(changedColumns.contains) == true || kinds.contains(.update) && column.mayBeStamp
+        }
 
         mutating func formUnion(_ other: Table) {
             columns.formUnion(other.columns)

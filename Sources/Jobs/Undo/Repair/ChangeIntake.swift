@@ -7,7 +7,7 @@ final class ChangeIntake {
         case wanted
         /// An earlier run has undone it.
         case remembered
-        /// Rollback SQL has undone it.
+        /// Rollback SQL has undone it, and its table has a key.
         case rolledBack
         /// A trigger has made it, and it stays.
         case ofTrigger
@@ -76,7 +76,7 @@ final class ChangeIntake {
         let changed = change.changed
         // Each pass takes the same from the memory, in the same order.
         let isRolledBack = try context.rollbacks?.cancels(change, images) ?? false
-        let outcome = wasUndone ? .remembered : isRolledBack ? .rolledBack : try limit(&change)
+        let outcome = wasUndone ? .remembered : isRolledBack && change.table.layout.hasKey ? .rolledBack : try limit(&change)
         if outcome != .unwanted { try context.later.follow(change, wasUndone: wasUndone || isRolledBack) }
         guard outcome == .wanted else { return isDue ? outcome : .unwanted }
         if change.table.layout.hasKey, !changed.isEmpty { addStamps(to: &change, whichChanged: changed, images) }
@@ -96,7 +96,12 @@ final class ChangeIntake {
         change.isDeleted = try context.later.hasDeleted(rowOf: change)
         change.isReplaced = change.isDeleted
         if change.laterOrder != nil, try context.later.hasReplaced(rowOf: change) { change.isReplaced = true }
-        if !change.table.layout.hasKey { try countEqualRows(&change) }
+        if isRolledBack {
+            // The SQL may have undone an identical change from before the selection instead. Undoing this one twice would be as wrong.
+            change.obstacle = .rolledBackWithoutKey
+        } else if !change.table.layout.hasKey {
+            try countEqualRows(&change)
+        }
         try families?.relate(&change, images, mayPostpone: mayPostpone)
         return .wanted
     }

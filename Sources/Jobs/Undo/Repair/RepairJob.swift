@@ -54,7 +54,11 @@ final class RepairJob: PlannedJob {
         }
         var settings = settings
         // Such a transaction does not fit into a part, and nothing of it may stay if one of its rows conflicts.
-        if !summary.jointTransactions.isEmpty { settings.partRows = nil }
+        if !summary.jointTransactions.isEmpty, let partRows = settings.partRows.take(), summary.rowCount > partRows {
+            tables.block(
+                "to undo what triggers wrote, all \(summary.rowCount.grouped) rows need one transaction, which holds its locks until the "
+                    + "end; add --part-rows all, or --triggers fire, which commits in batches")
+        }
         if let reason = try RunProgress.lackingPrivileges(on: target) { tables.block(reason) }
         if !undo.trustsValues {
             for reason in try HistoryCheck(undo, plan, summary, tables, on: target).obstaclesToRepair(names) { tables.block(reason) }

@@ -34,7 +34,7 @@ struct RowJudge {
 
     enum Reason: Equatable, CustomStringConvertible {
         case gone, goneWithoutKey, changed, keyTaken, laterConflict, generatedInRowEvent
-        case parentConflict, restOfTransaction, equalRow, columnsWithoutKey, columnsWithNewKey
+        case parentConflict, restOfTransaction, equalRow, rolledBackWithoutKey, columnsWithoutKey, columnsWithNewKey
         /// Its parent comes back later. A further pass tries it again.
         case postponed
         /// The server, or a check after the write, has refused the old values.
@@ -52,6 +52,8 @@ struct RowJudge {
             case .parentConflict: "the change of its parent row is not undone"
             case .restOfTransaction: "another change in the same transaction is not undone, and small transactions are undone atomically"
             case .equalRow: "an identical row was inserted later, and the table has no primary key"
+            case .rolledBackWithoutKey:
+                "rollback SQL has undone this or an identical change, and the table has no primary key; if the row is still wrong, use --plain SQL"
             case .columnsWithoutKey: "only whole rows can be reverted in a table without a primary key"
             case .columnsWithNewKey: "its key was changed, but the key is not among the selected columns"
             case .postponed: "its parent row is not restored yet"

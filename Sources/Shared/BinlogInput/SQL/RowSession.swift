@@ -4,13 +4,6 @@ package enum RowSession {
     /// value has a backslash in quotes; with it, MySQL cannot open tables that have a quote in an expression (error 1064).
     package static let sqlMode = "NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES"
 
-    /// Sets `sql_mode` for a table.
-    ///
-    /// - Parameter hasPlainBackslashes: see ``TableSQL/needsPlainBackslashes``.
-    package static func setSQLMode(hasPlainBackslashes: Bool) -> String {
-        "SET @@SESSION.sql_mode='\(sqlMode)\(hasPlainBackslashes ? ",NO_BACKSLASH_ESCAPES" : "")';\n"
-    }
-
     /// One more assignment for MariaDB, in a comment that MySQL ignores.
     ///
     /// MariaDB may hold rows that break a CHECK constraint: `ALTER TABLE … ADD j JSON NOT NULL` gives '' to every row, which is not valid

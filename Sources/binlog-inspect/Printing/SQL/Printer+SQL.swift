@@ -100,7 +100,7 @@ extension Printer {
             sink.append(wanted.uniqueKeys ? "SET @@SESSION.unique_checks=1;\n" : "SET @@SESSION.unique_checks=0;\n")
         }
         if wanted.hasPlainBackslashes != checks.hasPlainBackslashes {
-            sink.append(utf8: RowSession.setSQLMode(hasPlainBackslashes: wanted.hasPlainBackslashes))
+            sink.append(utf8: RedoScript.setSQLMode(hasPlainBackslashes: wanted.hasPlainBackslashes))
         }
         checks = wanted
     }

@@ -16,8 +16,18 @@ enum RedoScript {
         ("80011", "default_collation_for_utf8mb4"), ("80013", "sql_require_primary_key"), ("80016", "default_table_encryption"),
     ]
 
+    /// NO_DIR_IN_CREATE has no effect on rows. Without it, `flashback --repair` would take the replayed changes for those of rollback SQL.
+    private static let rowMode: String = "\(RowSession.sqlMode),NO_DIR_IN_CREATE"
+
     /// The session state in which rows are changed.
-    static let rowState = state(sqlMode: RowSession.sqlMode, checksConstraints: false)
+    static let rowState = state(sqlMode: rowMode, checksConstraints: false)
+
+    /// Sets `sql_mode` for a table.
+    ///
+    /// - Parameter hasPlainBackslashes: see ``TableSQL/needsPlainBackslashes``.
+    static func setSQLMode(hasPlainBackslashes: Bool) -> String {
+        "SET @@SESSION.sql_mode='\(rowMode)\(hasPlainBackslashes ? ",NO_BACKSLASH_ESCAPES" : "")';\n"
+    }
 
     /// The session state to which the settings of a statement are added. Backslashes are ordinary characters in strings, because a
     /// database's name may end with one.

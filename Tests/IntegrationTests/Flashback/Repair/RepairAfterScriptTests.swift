@@ -29,7 +29,8 @@ extension RepairedServer {
             try await expect(rows, ["1 0 5", "2 25 5", "1", "2", "3"])
             #expect(try await undo(second, .apply, expecting: 3).errors.contains("rollback SQL has already undone"))
             let repaired = try await undo(selectsAll ? all : first, expecting: 5)
-            #expect(repaired.listedIDs == [2] && repaired.text.contains("Undone by rollback SQL: 5") == selectsAll, "\(repaired.text)")
+            #expect(repaired.listedIDs.filter { $0 > 0 } == [2] && repaired.text.contains("Undone by rollback SQL: 1") == selectsAll)
+            #expect(repaired.conflicts.count { $0.reason.contains("this or an identical change") } == (selectsAll ? 4 : 0))
             try await expect(rows, ["1 10 5", "2 25 5", "1", "2", "3"])
         }
     }
@@ -53,6 +54,25 @@ extension RepairedServer {
         try await undo(pair, expecting: 5)
         try await expect("SELECT v FROM k", ["1"])
 
+        // An import has run twice, and the SQL has undone the first run.
+        try await begin(with: "CREATE TABLE k (v INT)")
+        let imports = try await [commit("INSERT INTO k VALUES (1), (2)"), commit("INSERT INTO k VALUES (1), (2)")]
+        try await rollBack(imports[0], source)
+        for options in [[], ["--on-conflict", "overwrite"]] {
+            #expect(try await undo(imports[1], .repair, options, expecting: 5).conflicts.count == 2)
+            try await expect("SELECT v FROM k ORDER BY v", ["1", "2"])
+        }
+
+        // A write of the application is replayed with the SQL of binlog-inspect.
+        try await begin(with: Self.items(1))
+        let sale = try await commit("UPDATE t SET stock=4")
+        let replay = try await Command.succeed(
+            Repository.program("binlog-inspect"), ["--format", "sql", "--schema", url, "--gtid", sale, url])
+        let returned = try await commit("UPDATE t SET stock=5")
+        let folder = try TemporaryFolder("replay")
+        try await source(folder.write(replay.text, to: "replay.sql"))
+        #expect(try await !undo(returned).text.contains("Undone by rollback SQL"))
+
         // A second script takes the first one back.
         try await begin(with: Self.items(1))
         let accident = try await commit("UPDATE t SET price=0")
@@ -71,14 +91,16 @@ extension RepairedServer {
         try await begin(with: tables)
         var accident = try await commit("DELETE FROM t")
         #expect(try await repair(["--gtid", accident, "--dry-run"]).contains("300 rows  unchanged"))
-        try await undo(accident, .repair, ["--part-rows", "20"])
+        #expect(try await undo(accident, .repair, ["--part-rows", "20"], expecting: 3).errors.contains("add --part-rows all"))
+        try await expect(sums, ["0", "0"])
+        try await undo(accident, .repair, ["--part-rows", "all"])
         try await expect(sums, ["750", "750"])
         // The plan foresees a primary key that is taken, but not a unique key.
         for later in ["(3, 1, 0)", "(999, 30, 0)"] {
             try await begin(with: tables)
             accident = try await commit("DELETE FROM t")
             try await run("INSERT INTO t VALUES \(later)")
-            #expect(try await undo(accident, .repair, ["--part-rows", "20"], expecting: 5).errors.contains("add --triggers fire"))
+            #expect(try await undo(accident, .repair, [], expecting: 5).errors.contains("add --triggers fire"))
             try await expect(sums, ["0", "0"])
             #expect(try await undo(accident, .repair, ["--triggers", "fire"], expecting: 5).listedIDs == [3])
             try await expect(sums, ["745", "745"])

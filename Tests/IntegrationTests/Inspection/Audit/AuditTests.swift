@@ -327,9 +327,9 @@ private struct Audit: Sendable {
     func commentsSQL() async throws {
         try await server.begin(with: RepairedServer.items(2))
         let gtid = try await server.commit("UPDATE t SET price=0")
-        for (options, next) in [([], ""), (["--plain"], "COMMIT;")] as [([String], String)] {
+        for (options, last, next) in [([], "; ", ""), (["--plain"], "\n", "COMMIT;")] as [([String], String, String)] {
             let script = try await Command.flashback(options + ["--schema", server.url, "--gtid", gtid, server.url]).text
-            #expect(script.contains(try Regex("\n-- undone above: 2 rows of \(gtid) at 20[-\\d :]+ UTC\n\(next)")), "\(script)")
+            #expect(script.contains(try Regex("\(last)-- undone above: 2 rows of \(gtid) at 20[-\\d :]+ UTC\n\(next)")), "\(script)")
         }
     }
 }

@@ -82,12 +82,15 @@ struct ForeignKeyGuards: Sendable {
             if !isSchemaComplete { needingSight.cascades = needingSight.cascades ?? name }
             if survey.doubtfulParents.contains(name) {
                 let reason = "A change may have cascaded to a table that was dropped later. To undo it all the same, use --ignore-cascades"
-                guards.append(Self.lostKey(to: [name], "\(reason): \(name.quoted)"))
+                guards.append(Self.lostKey(Self.isKey(toAnyOf: [name]), "\(reason): \(name.quoted)"))
             } else if survey.flaggedParents.contains(name) {
-                // The flag may also stand for a table that the statement has only read. With a schema, the later binlog decides that.
+                // The flag may also stand for a table that the statement has only read, which is usually the table's own parent. With a
+                // schema, the later binlog decides that.
+                let changed = table.companions.union([name]).sorted()
+                let keys = [Self.isKey(toAnyOf: changed)] + changed.map { ScriptGuards.condition($0, "CONSTRAINT_SCHEMA") }
                 let reason =
-                    "A DELETE may have cascaded through a foreign key that was dropped. Add --schema with this server, or --ignore-cascades"
-                guards.append(Self.lostKey(to: table.companions.union([name]).sorted(), "\(reason): \(name.quoted)"))
+                    "A DELETE cascaded through a dropped foreign key, or only read a parent table. Add --schema URL, or --ignore-cascades"
+                guards.append(Self.lostKey(keys.joined(separator: "\n  OR "), "\(reason): \(name.quoted)"))
             }
         }
         if let name = needingSight.children {
@@ -122,9 +125,9 @@ struct ForeignKeyGuards: Sendable {
         return (.variable(checks), ScriptVariable.orphanCheck(of: name))
     }
 
-    /// Stops if no foreign key refers to any of some tables, although the binlog shows that one did.
-    private static func lostKey(to parents: [TableName], _ reason: String) -> ScriptGuards.Guard {
-        ScriptGuards.Guard(if: "NOT EXISTS(SELECT 1 FROM \(constraints) WHERE \(isKey(toAnyOf: parents)))", reason)
+    /// Stops if no foreign key meets a condition, although the binlog shows that there was one.
+    private static func lostKey(_ condition: String, _ reason: String) -> ScriptGuards.Guard {
+        ScriptGuards.Guard(if: "NOT EXISTS(SELECT 1 FROM \(constraints) WHERE \(condition))", reason)
     }
 
     private static func isKey(toAnyOf parents: [TableName]) -> String {

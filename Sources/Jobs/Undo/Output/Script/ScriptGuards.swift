@@ -25,8 +25,6 @@ struct ScriptGuards: Sendable {
 
     let foreignKeys: ForeignKeyGuards
     let survey: ScriptSurvey
-    /// For the statements of a large ``LockedTransaction``.
-    let temporaryFolder: String
     private let tables: [(name: TableName, table: ScriptSurvey.Table)]
     private let firesTriggers: Bool
     /// Whether neither a schema nor the user has decided in which time zone rows are written.
@@ -34,7 +32,6 @@ struct ScriptGuards: Sendable {
 
     init(_ survey: ScriptSurvey, _ plan: Plan, _ options: UndoEngine) {
         self.survey = survey
-        temporaryFolder = options.temporaryFolder
         tables = survey.tables.map { ($0.key, $0.value) }.sorted { $0.name < $1.name }
         foreignKeys = ForeignKeyGuards(tables, survey, plan, options)
         firesTriggers = options.firesTriggers
@@ -122,7 +119,10 @@ struct ScriptGuards: Sendable {
 
     private func guards(for name: TableName, _ table: ScriptSurvey.Table) -> [Guard] {
         var guards = [ColumnGuard.make(for: name, table)]
-        if let engine = Self.engine(of: name, table) { guards.append(engine) }
+        if table.needsRollback {
+            let reason = "This table cannot roll back after a conflict. Check its rows with flashback --verify, then use --plain"
+            guards.append(Guard(if: Self.cannotRollBack(name), "\(reason): \(name.quoted)"))
+        }
         if !table.insertedColumns.isEmpty {
             guards.append(
                 Guard(
@@ -149,25 +149,10 @@ struct ScriptGuards: Sendable {
         return guards
     }
 
-    /// A table that cannot roll back needs a ``LockedTransaction``. That does not find a duplicate in another key than the primary key.
-    private static func engine(of name: TableName, _ table: ScriptSurvey.Table) -> Guard? {
-        var isUnsafe =
-            "EXISTS(SELECT 1 FROM information_schema.TABLES WHERE \(condition(name))\n"
+    /// The condition that a table has an engine without transactions.
+    static func cannotRollBack(_ name: TableName) -> String {
+        "EXISTS(SELECT 1 FROM information_schema.TABLES WHERE \(condition(name))\n"
             + "  AND ENGINE IN (SELECT ENGINE FROM information_schema.ENGINES WHERE TRANSACTIONS='NO'))"
-        if !table.needsRollback {
-            guard table.kinds != [.insert] else { return nil }
-            let kept = Set(table.columns.filter { !$0.isGenerated && !table.changes($0) }.compactMap(\.name))
-            let key = table.lacksKey ? [] : table.keyColumns
-            isUnsafe += """
-
-                  AND EXISTS(SELECT 1 FROM information_schema.STATISTICS WHERE \(condition(name)) AND NON_UNIQUE=0 GROUP BY INDEX_NAME
-                  HAVING MAX(COLUMN_NAME IN (\(list(kept))) IS NOT TRUE)
-                  AND SUM((COLUMN_NAME IN (\(list(key))) AND SUB_PART IS NULL) IS TRUE)<\(max(1, key.count)))
-                """
-        }
-        return Guard(
-            if: isUnsafe,
-            "This table cannot roll back after a conflict. Check its rows with flashback --verify, then use --plain: \(name.quoted)")
     }
 
     private static func triggers(of name: TableName, _ kinds: Set<RowsEvent.Action>) -> [Guard] {

@@ -38,15 +38,18 @@ struct ScriptSession {
 
     /// Ends the open transaction, if there is one.
     ///
-    /// See ``StatementChain/commit(gtid:stop:in:)`` for the parameters.
-    mutating func commit(gtid: UnsafeRawBufferPointer, stop: StaticString?, in sink: inout ByteSink) {
+    /// See ``StatementChain/commit(gtid:in:)`` for the parameter.
+    mutating func commit(gtid: UnsafeRawBufferPointer, in sink: inout ByteSink) {
         guard exchange(&isInTransaction, with: false) else { return }
         while let (variable, rows) = laterChecks.popLast() { rows.withUnsafeBytes { checkChildren(variable, of: $0, in: &sink) } }
-        if isGuarded { chain.commit(gtid: gtid, stop: stop, in: &sink) } else { sink.append("COMMIT;\n") }
+        if isGuarded { chain.commit(gtid: gtid, in: &sink) } else { sink.append("COMMIT;\n") }
     }
 
-    /// See ``StatementChain/enclosesWrites``.
-    mutating func encloseWrites(_ encloses: Bool) { chain.enclosesWrites = encloses }
+    /// See ``StatementChain/canRollBack``.
+    var canRollBack: Bool {
+        get { chain.canRollBack }
+        set { chain.canRollBack = newValue }
+    }
 
     /// See ``StatementChain/beginWrite(in:)``.
     func beginWrite(in sink: inout ByteSink) { chain.beginWrite(in: &sink) }
@@ -89,6 +92,14 @@ struct ScriptSession {
         let more = hasPlainBackslashes ? ",NO_BACKSLASH_ESCAPES" : ""
         let strict = hasPlainBackslashes ? "CONCAT(\(ScriptGuards.strictMode),'\(more)')" : ScriptGuards.strictMode
         sink.append(utf8: "@@SESSION.sql_mode=\(isStrict ? strict : "'\(RowSession.sqlMode)\(more)'");\n")
+    }
+
+    /// Appends the statement that stops the script if a table cannot roll back.
+    mutating func requireRollback(of table: TableName, in sink: inout ByteSink) {
+        chain.beginCheck(in: &sink)
+        sink.append(contentsOf: ScriptStop.head)
+        sink.append(utf8: "@kingbus_ok AND \(ScriptGuards.cannotRollBack(table)),CONCAT(@kingbus_done,")
+        sink.append("' transaction(s) undone. The next one is not: its table cannot roll back a wrong value. Use --plain'),'OFF');\n")
     }
 
     /// Appends the statements that stop the script if the last write has stored other values than it was given. Outside of strict mode,

@@ -25,8 +25,9 @@ struct StatementChain {
 
     private var last = Link.recorded
     private var writtenCount = 1
-    /// Whether writes are in version comments: see ``LockedTransaction``.
-    var enclosesWrites: Bool = false
+    /// False in a transaction of tables that cannot roll back, such as MyISAM. Its write is then put into a version comment. A client runs
+    /// what it has of the last statement if the script is cut off; the comment makes that a syntax error, and not an UPDATE without WHERE.
+    var canRollBack: Bool = true
 
     /// Begins a statement that records whether the check before it has succeeded.
     static let afterCheck: StaticString = "SET @kingbus_ok=@kingbus_ok AND ROW_COUNT()=0"
@@ -67,8 +68,8 @@ struct StatementChain {
         }
     }
 
-    /// Must be called before a statement of ``GuardedTable/write(_:newKey:_:into:)`` if ``enclosesWrites`` may be true.
-    func beginWrite(in sink: inout ByteSink) { if enclosesWrites { sink.append("/*! ") } }
+    /// Must be called before a statement of ``GuardedTable/write(_:newKey:_:into:)`` if ``canRollBack`` may be false.
+    func beginWrite(in sink: inout ByteSink) { if !canRollBack { sink.append("/*! ") } }
 
     /// Ends a statement of ``GuardedTable/write(_:newKey:_:into:)``.
     ///
@@ -79,7 +80,7 @@ struct StatementChain {
         appendCondition(to: &sink)
         // Each condition of a statement for several rows has the whole key.
         if !isInsert, rowCount == 1 { sink.append(" LIMIT 1") }
-        if enclosesWrites { sink.append(" */") }
+        if !canRollBack { sink.append(" */") }
         sink.append(";\n")
         (last, writtenCount) = (.write, rowCount)
     }
@@ -104,14 +105,17 @@ struct StatementChain {
         last = .check
     }
 
-    /// - Parameters:
-    ///   - gtid: That of the undone transaction, for the message; it may be empty. A repair must not select the later ones again.
-    ///   - stop: The message after the number of undone transactions; nil for the usual one.
-    mutating func commit(gtid: UnsafeRawBufferPointer, stop: StaticString?, in sink: inout ByteSink) {
+    /// - Parameter gtid: That of the undone transaction, for the message; it may be empty. A repair must not select the later ones again.
+    mutating func commit(gtid: UnsafeRawBufferPointer, in sink: inout ByteSink) {
         sink.append("SET autocommit=IF(")
         appendCondition(to: &sink)
         sink.append(",'ON',CONCAT(@kingbus_done,")
-        if let stop { sink.append(utf8: "'\(stop)'") } else { sink.append("@kingbus_stop") }
+        if canRollBack {
+            sink.append("@kingbus_stop")
+        } else {
+            // A repair refuses such a table.
+            sink.append("' transaction(s) undone. The next one is not, because a row was changed or is missing. Use flashback --verify'")
+        }
         if !gtid.isEmpty {
             sink.append(",', up to ")
             sink.append(gtid.bytes)

@@ -30,8 +30,9 @@ struct Surveyor {
     private static let maxPlans = 1024
 
     /// False inside a transaction of tables that cannot roll back.
-    var canRollBack: Bool = true
-
+    private var canRollBack: Bool = true
+    /// The table of the first row in such a transaction.
+    private var firstTable: TableName?
     private var survey = ScriptSurvey()
     private var seen: [ObjectIdentifier: Seen] = [:]
     private var last: Seen?
@@ -42,6 +43,11 @@ struct Surveyor {
     private var lastCompanions: [Seen] = []
 
     mutating func enter(_ format: FileFormat) { flaggingServerID = format.flagsReferences ? format.serverID : nil }
+
+    /// See ``ReversedOutput/beginWithoutRollback()``.
+    mutating func beginWithoutRollback() { (canRollBack, firstTable) = (false, nil) }
+
+    mutating func endTransaction() { canRollBack = true }
 
     /// Must be called between the events of two statements.
     @inline(__always)
@@ -71,11 +77,25 @@ struct Surveyor {
             record(plan.event, head, of: plan.plan.table)
         }
         if table.hasReferencedFlag, !flagged.contains(where: { $0 === table }) { flagged.append(table) }
+        if !canRollBack { try countRows(bytes, plan, of: table.name) }
         guard table.values.needsRows(of: head.action) else { return false }
         if try table.values.record(bytes, plan) {
             survey.tables[table.name, default: ScriptSurvey.Table()].formUnion(table.values.findings(in: plan.plan.table))
         }
         return true
+    }
+
+    /// Finds the transactions with several rows. See ``ScriptSurvey/Table/needsRollback``.
+    private mutating func countRows(_ bytes: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), of name: TableName) throws(CodecError) {
+        var rows = try RowReader(bytes, event: plan.event, plan: plan.plan)
+        while try rows.next() {
+            guard let first = firstTable else {
+                firstTable = name
+                continue
+            }
+            for table in [first, name] { survey.tables[table, default: ScriptSurvey.Table()].needsRollback = true }
+            return
+        }
     }
 
     private mutating func find(_ plan: RowPlan) -> Seen {
@@ -116,12 +136,12 @@ struct SurveyOutput: ReversedOutput {
 
     static var takesTables: Bool { false }
     mutating func enter(_ format: FileFormat) { surveyor.enter(format) }
-    mutating func beginWithoutRollback() { surveyor.canRollBack = false }
+    mutating func beginWithoutRollback() { surveyor.beginWithoutRollback() }
     func beginStatement() {}
     func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     func makeRoom() {}
     mutating func endStatement() { surveyor.endStatement() }
-    mutating func endTransaction() { surveyor.canRollBack = true }
+    mutating func endTransaction() { surveyor.endTransaction() }
     mutating func finish() { deliver(surveyor.removeSurvey()) }
 
     mutating func undo(_ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
