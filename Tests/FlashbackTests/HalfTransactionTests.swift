@@ -45,11 +45,12 @@ import Testing
         #expect(text.contains("INSERT shop.other (1 row)") && text.contains("use --table shop.accounts,shop.other"), "\(text)")
     }
 
-    @Test func `a check gives its verdict, with a warning`() async throws {
-        let folder = try TemporaryFolder()
-        let arguments = ["--check", "--format", "json", "--table", "shop.accounts", try folder.write(Self.script().bytes)]
-        let result = try await Command.run(Repository.program("flashback"), arguments)
-        #expect(result.status == .code(0) && result.text.hasPrefix("{") && result.text.contains("--exclude-rest"), "\(result.errors)")
+    @Test func `a check gives its verdict instead of a refusal`() throws {
+        let refusal = try Self.refusal(Self.script()) { job in
+            job.engine = UndoEngine(.check)
+            job.engine.rows.tables = [TablePattern("shop.accounts")]
+        }
+        #expect(refusal == nil)
     }
 
     @Test func `an option can say that the rest stays`() throws {

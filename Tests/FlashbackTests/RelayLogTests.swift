@@ -71,6 +71,8 @@ import Testing
         let folder = try TemporaryFolder()
         let bytes = try Corpus.bytes(file.name)
         var undo = UndoEngine.rowsOnly
+        // The files have statements without row images, and the last relay log names a next one.
+        undo.trustsValues = true
         undo.transactions.excluded = try file.excluded
         let divided = try Self.undone(folder.relayLogs(of: Array(bytes[..<(file.end ?? bytes.count)])), undo)
         #expect(try divided == Self.undone([file.path(folder)], undo) && !divided.isEmpty)

@@ -96,6 +96,8 @@ import Testing
         var undo = UndoEngine.rowsOnly
         undo.blockBytes = blockBytes
         undo.maxMemory = maxMemory
+        // Some files name a next one, or have statements without row images.
+        undo.trustsValues = true
         undo.transactions.excluded = try file.excluded
         let (plan, verdict) = try undo.examine([file.path(folder)])
         // Some excluded transactions change the same rows. That does not matter here, because no server applies the output.

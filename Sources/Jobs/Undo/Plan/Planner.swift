@@ -213,7 +213,7 @@ struct Planner: ~Copyable {
                 "the binlog continues in \(next.name), which is not among the inputs: it is unknown whether the same rows were changed "
                     + "again there")
         }
-        if !options.mustBeTail, !options.isGuarded, let definitionGap {
+        if !options.mustBeTail, !options.isGuarded, !writesBinlog, let definitionGap {
             verdict.warn(
                 "\(definitionGap): if tables were altered there, values may be written to the wrong columns; add that file or --schema")
         }
