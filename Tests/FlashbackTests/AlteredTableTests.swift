@@ -74,6 +74,23 @@ import Testing
     }
 
     @Test(
+        "an unknown default of an added column stops a repair, but never a rewind",
+        arguments: [UndoMode.repair, .rewind(.lastTransactions)])
+    func unloggedDefault(mode: UndoMode) throws {
+        var script = BinlogScript()
+        script.begin()
+        script.table(1, "a", [.tiny("id")])
+        script.rows(.deleteRows, 1, [[1]])
+        script.commit()
+        let folder = try TemporaryFolder()
+        let (plan, examined) = try UndoEngine(output: .sql).examine([folder.write(script.bytes)])
+        var verdict = examined
+        let added = UndoEngine.UnloggedStatement(table: TableName(database: "shop", table: "a"), addedColumns: ["v"], text: "")
+        try UndoEngine(mode).checkDefaults(of: [added], plan, &verdict)
+        #expect((verdict.outcome == .reversible) == mode.isRewind)
+    }
+
+    @Test(
         "sql uses today's names of columns, and restores their old values",
         arguments: [
             (
@@ -414,19 +431,10 @@ import Testing
         #expect(try Self.result(script, schema: Self.definition, output: .binlog) == [])
     }
 
-    @Test("without a schema, SQL names the labels of an ENUM, and for a binlog there is a warning about them")
+    @Test("without a schema, SQL names the labels of an ENUM")
     func untoldLists() throws {
         let script = Self.script(.update(3), [])
         #expect(try Self.result(script) == ["UPDATE `shop`.`a` SET `state`='done' WHERE `id`<=>1 LIMIT 1;"])
-        func warnings(_ output: UndoEngine.Output, schema: String? = nil) throws -> [String] {
-            var undo = UndoEngine(output: output)
-            undo.schema = try schema.map { try Self.schema($0) }
-            let folder = try TemporaryFolder()
-            return try undo.examine([folder.write(script.bytes)]).verdict.warnings
-        }
-        let told = try warnings(.binlog)
-        #expect(told.count == 1 && told[0].contains("`shop`.`a` must still have the same lists of values"), "\(told)")
-        #expect(try warnings(.sql) == [] && warnings(.binlog, schema: Self.definition) == [])
     }
 
     @Test("an UPDATE keeps columns that would change by themselves and that the binlog does not hold")
@@ -516,8 +524,7 @@ import Testing
     func warnings() throws {
         func warnings(_ statements: [String]) throws -> [String] {
             let folder = try TemporaryFolder()
-            let warnings = try UndoEngine.rowsOnly.examine([folder.write(Self.script(.delete, statements).bytes)]).verdict.warnings
-            return warnings.filter { !$0.hasPrefix("a binlog stores ENUM and SET values as numbers") }
+            return try UndoEngine.rowsOnly.examine([folder.write(Self.script(.delete, statements).bytes)]).verdict.warnings
         }
         #expect(try warnings(["ALTER TABLE b DROP COLUMN price", "DROP TABLE c", "CREATE TABLE d (id INT)", "TRUNCATE TABLE b"]) == [])
         let told = try warnings(["TRUNCATE TABLE a"])

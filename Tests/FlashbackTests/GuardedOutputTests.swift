@@ -32,8 +32,31 @@ import Testing
         // A transaction has as many statements as a plain one, and its comment follows the commit.
         let first = try #require(lines.firstIndex { $0.hasPrefix("DELETE") })
         #expect(lines[first - 1].hasSuffix(",autocommit=0;") && lines[first + 1].hasPrefix("SET autocommit=IF(ROW_COUNT()>0,'ON',"))
-        #expect(lines[first + 2].hasPrefix("-- undone above: 1 row") && lines[first + 3] == lines[first - 1])
+        #expect(lines[first + 1].contains("; -- undone above: 1 row") && lines[first + 2] == lines[first - 1])
         #expect(!text.contains("Unknown whether"))
+    }
+
+    @Test("a column that only a later row of the UPDATE has changed is restored", arguments: [0, 2])
+    func laterColumn(column: Int) throws {
+        var script = BinlogScript()
+        var changed: [UInt8] = [2, 0, 5]
+        changed[column] = 9
+        Self.add(.updateRows, [[1, 10, 5], [1, 0, 5], [2, 20, 5], changed], to: &script)
+        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        #expect(text.contains(column == 0 ? "SET `id`=2, `price`=20 WHERE" : "SET `price`=20, `stock`=5 WHERE"))
+    }
+
+    @Test("a table must be able to roll back, unless each of its transactions has one row", arguments: [[1], [2], [1, 1]], [false, true])
+    func withoutRollback(rowsOfEvents: [UInt8], isOneTransaction: Bool) throws {
+        var script = BinlogScript()
+        for (event, count) in rowsOfEvents.enumerated() {
+            if event == 0 || !isOneTransaction { script.begin() }
+            script.table(1, "a", columns: 3, names: ["id", "price", "stock"], key: [0, 1])
+            script.rows(.writeRows, 1, columnCount: 3, (0..<count).map { [UInt8(event), $0, 5] })
+            if event == rowsOfEvents.count - 1 || !isOneTransaction { script.query("COMMIT") }
+        }
+        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        #expect(text.contains("cannot roll back") == (rowsOfEvents == [2] || rowsOfEvents == [1, 1] && isOneTransaction))
     }
 
     @Test(
@@ -56,7 +79,7 @@ import Testing
     @Test(
         "binlog output is refused after a statement without row images for the same table",
         arguments: [
-            ("UPDATE a SET c=1", true), ("UPDATE b SET c=1", false), ("INSERT a SET c=1", false),
+            ("UPDATE a SET c=1", true), ("UPDATE mysql.b SET c=1", false), ("INSERT a SET c=1", false),
             ("INSERT a SET c=1 ON DUPLICATE KEY UPDATE c=2", true),
         ])
     func laterStatement(text: String, isRefused: Bool) throws {
