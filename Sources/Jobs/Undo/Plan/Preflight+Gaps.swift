@@ -19,8 +19,9 @@ extension Preflight {
             // A transaction that a gap has cut is refused with a more exact reason. A repair goes on with the other transactions.
             let isRefused = planner.verdict.outcome == .irreversible && options.mode != .repair
             if refusing, options.positions == nil, !isRefused { try gap.check(against: filter) }
-            if gap.place == .middle, options.needsLaterRows {
-                guard let first = firstUnreadGap, index >= first, let path = planner.plan.inputs.last?.path else { continue }
+            // A gap before the first selected change, or one whose files were read, hides no later change from binlog output.
+            if gap.place == .middle, options.writesBinlog, !options.mustBeTail, index < firstUnreadGap ?? .max { continue }
+            if gap.place == .middle, options.needsLaterRows, let path = planner.plan.inputs.last?.path {
                 planner.doubtLaterRows("\(gap)", in: path, at: 0)
             } else if gap.place == .middle, !later.isComplete {
                 planner.verdict.warn("\(gap): it is unknown whether the same rows or tables were changed there")
