@@ -38,7 +38,8 @@ package enum AdminRouter {
         guard let parameters = AdminPath(route.path).parameters(in: path) else { throw .notFound }
         guard route.method != .get else {
             let query = try route.readQuery(request.uri)
-            var answer = try await route.respond(AdminRequest(parameters: parameters, query: query, mayChange: context.token != .read, headers: request.headers))
+            var answer = try await route.respond(
+                AdminRequest(parameters: parameters, query: query, mayChange: context.token != .read, headers: request.headers))
             if !leader.hasLeader, let name = HTTPField.Name(AdminClient.noLeaderHeader) { answer.headers[name] = "1" }
             return answer
         }

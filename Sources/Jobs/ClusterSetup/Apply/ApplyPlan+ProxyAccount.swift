@@ -24,8 +24,9 @@ extension ApplyPlan {
 extension AdminClient {
     /// - Throws: if no leader responds.
     func setProxyAccount(_ change: ProxyAccountChange) async throws(ToolError) -> ProxyAccountAnswer {
-        do throws(ToolError) { return try await requestWithRetries(API.setProxyAccount, change, alsoAfter: [.changeInProgress]).decoded() }
-        catch {
+        do throws(ToolError) {
+            return try await requestWithRetries(API.setProxyAccount, change, alsoAfter: [.changeInProgress]).decoded()
+        } catch {
             var answer = ProxyAccountAnswer()
             // During an upgrade, the leader may not have this route.
             guard !error.has(.notFound) else { return answer }

@@ -101,7 +101,9 @@ struct ClusterKnowledge: Sendable {
         guard let cluster = answer.primary.cluster, let generation = answer.generation.flatMap(KnownGeneration.init(token:)) else { return }
         // A replaced node signs with the secret of the nodes that still have to be stopped. The new cluster may have lost that secret.
         let known = state.generations[cluster]
-        if generation.value > known?.value ?? .first || generation.value == known?.value && (answer.replaced == true || known?.isSigned == false) {
+        if generation.value > known?.value ?? .first
+            || generation.value == known?.value && (answer.replaced == true || known?.isSigned == false)
+        {
             state.generations[cluster] = generation
         }
         // A primary from an older release belongs to this node's cluster, unless it is from that recovery or a later one.

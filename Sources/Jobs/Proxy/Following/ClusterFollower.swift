@@ -104,7 +104,10 @@ final class ClusterFollower: Sendable {
             while (try? await Task.sleep(for: .seconds(1))) != nil {
                 for endpoint in takeNewEndpoints() { group.addTask { _ = await self.follow(endpoint) } }
                 let (wasPolling, names) = state.withLock { state in
-                    (!state.polled.isEmpty, state.knowledge.serversToPoll(at: .now()).map(\.name).filter { state.polled.insert($0).inserted })
+                    (
+                        !state.polled.isEmpty,
+                        state.knowledge.serversToPoll(at: .now()).map(\.name).filter { state.polled.insert($0).inserted }
+                    )
                 }
                 if !wasPolling, !names.isEmpty { log(.warning, "no node with a leader responds, so this proxy polls the MySQL servers") }
                 for name in names { group.addTask { await self.poll(name) } }

@@ -11,7 +11,8 @@ struct BalancersAPI: BalancersBackend {
     let observer: ClusterObserver
 
     func reasonNotToWrite(to name: String) -> String? {
-        consensus.reasonNotToRoute ?? failover.healthCheck(of: name).reasonNotToWrite(to: name, isWritableForOthers: observer.clusterView().isWritable(name))
+        consensus.reasonNotToRoute
+            ?? failover.healthCheck(of: name).reasonNotToWrite(to: name, isWritableForOthers: observer.clusterView().isWritable(name))
     }
 
     func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? {

@@ -31,7 +31,8 @@ package struct RoutingAnswer: APIObject {
     package var replaced: Bool?
     @Field("True if the node's cluster was recovered, and has no authority over the servers yet. It names no primary.", .occasional)
     package var recovering: Bool?
-    @Field("The registered servers, which a proxy polls while it reaches no leader. Only for a request with the parameter proxy.", .occasional)
+    @Field(
+        "The registered servers, which a proxy polls while it reaches no leader. Only for a request with the parameter proxy.", .occasional)
     package var servers: [RoutedServer]?
     @Field("The password of the MySQL account kingbus_proxy, which has no privileges. Only together with servers.", .occasional)
     package var password: String?
@@ -51,7 +52,11 @@ package struct RoutingAnswer: APIObject {
     package mutating func standAside(isReplaced: Bool) {
         var aside = RoutingAnswer(primary: primary, index: isReplaced ? index + 1 : 0)
         (aside.primary.server, aside.primary.address, aside.primary.step) = (nil, nil, .closed)
-        if isReplaced { (aside.replaced, aside.generation) = (true, generation) } else { (aside.recovering, aside.primary.epoch) = (true, 0) }
+        if isReplaced {
+            (aside.replaced, aside.generation) = (true, generation)
+        } else {
+            (aside.recovering, aside.primary.epoch) = (true, 0)
+        }
         self = aside
     }
 }
@@ -73,7 +78,9 @@ package struct RoutedServer: APIObject {
 
     package init() {}
 
-    package init(name: String, address: String, serverUUID: String) { (self.name, self.address, self.serverUUID) = (name, address, serverUUID) }
+    package init(name: String, address: String, serverUUID: String) {
+        (self.name, self.address, self.serverUUID) = (name, address, serverUUID)
+    }
 }
 
 /// The body of `PUT /v1/routing/account`.
