@@ -27,9 +27,7 @@ extension RecoverySimulation {
         case 4, 5:
             let ends = [server.name, proxy.name, "archive", pick(clusters)?.name ?? ""]
             cut([cluster.name], from: ends.filter { _ in chance(50) }, isOneWay: chance(30), for: draw(3...40))
-        case 6:
-            note("\(proxy.name) restarts")
-            proxy.restart(endpoints: clusters.map(\.name), readsFile: sabotage != .proxyGoesBack)
+        case 6: restart(proxy)
         case 7: if cluster.isRunning { sendInventedGeneration(to: cluster) }
         case 8: if chance(30), !server.hasLostTail { flush(server) }
         case 9: if cluster.hasAuthority { switchOver(cluster, to: server) }
@@ -55,7 +53,22 @@ extension RecoverySimulation {
             let (seconds, others) = (simulation.draw(20...60), simulation.servers.map(\.name).filter { !hit.map(\.name).contains($0) })
             simulation.cut([new.name], from: hit.map(\.name) + [cluster.name], isOneWay: false, for: seconds)
             simulation.cut([cluster.name], from: others + (simulation.chance(60) ? ["archive"] : []), isOneWay: false, for: seconds)
+            // By chance, few proxies restart just when they lose the new cluster and find the old one.
+            if simulation.sabotage == .proxyGoesBack { simulation.moveProxies(from: new, to: cluster, after: seconds * 2 / 3) }
         }
+    }
+
+    private func moveProxies(from new: SimulatedCluster, to old: SimulatedCluster, after seconds: UInt64) {
+        cut([old.name], from: proxies.map(\.name), isOneWay: false, for: seconds)
+        later(seconds * Self.second) { simulation in
+            simulation.cut([new.name], from: simulation.proxies.map(\.name), isOneWay: false, for: seconds)
+            for proxy in simulation.proxies { simulation.restart(proxy) }
+        }
+    }
+
+    private func restart(_ proxy: SimulatedProxy) {
+        note("\(proxy.name) restarts")
+        proxy.restart(endpoints: clusters.map(\.name), readsFile: sabotage != .proxyGoesBack)
     }
 
     /// - Parameter seconds: nil for good.
