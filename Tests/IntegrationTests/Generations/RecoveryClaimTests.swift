@@ -32,6 +32,7 @@ extension IntegrationTests {
         func reclone() async throws {
             let site = try await Site.forFailover(layout: .loopback)
             let (db1, node) = (site["db1"], site.cluster["n3"])
+            try await db1.execute("GRANT BACKUP_ADMIN, CLONE_ADMIN, SHUTDOWN ON *.* TO \(site.account.name)")
             try await site.stopBackupNode()
             await site["db2"].kill()
             try await site.commit(1...2, at: "db1")
