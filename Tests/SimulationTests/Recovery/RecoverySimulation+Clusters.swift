@@ -45,7 +45,10 @@ extension RecoverySimulation {
             if former.hasAuthority { cluster.signs["\(former.name) has a quorum"] = now }
             guard cluster.hasAuthority else { continue }
             former.meet(cluster.failover.generation, at: "node \(cluster.name)")
-            if former.isReplaced { cluster.reports["node \(former.name)"] = former.executed.subtracting(cluster.executed) }
+            guard former.isReplaced, let recovery = cluster.failover.recovery else { continue }
+            // As in a `FormerMemberCall`.
+            let shared = recovery.inherited?.union(cluster.executed.committed(at: recovery.continuingUUID)) ?? cluster.executed
+            cluster.reports["node \(former.name)"] = former.executed.subtracting(shared)
         }
     }
 

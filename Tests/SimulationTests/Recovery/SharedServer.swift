@@ -52,7 +52,8 @@ final class SharedServer {
 
     /// Does what `ServerTask.perform(at:)` does at a real server, for the cluster of a generation.
     func perform(_ task: ServerTask, of claimed: Generation, log: [Transaction]) -> ServerTask.Outcome {
-        let outcome = mysql.perform(task, log: log, answeredAt: nil, nil)
+        var outcome = mysql.perform(task, log: log, answeredAt: nil, nil)
+        if case .examine = task { outcome.failure?.holdCause = .ownTransactions }
         guard outcome.failure == nil else { return outcome }
         switch task {
         case .markGeneration: generation = claimed

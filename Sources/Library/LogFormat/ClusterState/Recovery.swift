@@ -28,7 +28,7 @@ package struct Recovery: Hashable, Sendable {
     /// The first sign that the old cluster was still running, as a clause; empty if there was none. This cluster may then be a copy that
     /// somebody has forgotten, so it never claims its generation by itself.
     package var signOfLife: String = ""
-    /// The transactions that have the same rows everywhere, even if ``isForked(_:log:)``: those of the log at the first claim.
+    /// The transactions that have the same rows everywhere, even if ``isForked(_:log:)``: those from before the first generation.
     package internal(set) var recovered: GTIDSet = GTIDSet()
     /// The transactions with which this generation begins: all that the log had once it had read the primary's, and the
     /// ``Generation/firstTransaction``. Nil until then. All other transactions of the old cluster are abandoned, even if the log gets
@@ -58,7 +58,9 @@ package struct Recovery: Hashable, Sendable {
         self.init(generation: generation, former: failover.generation, forkIndex: forkIndex)
         guard let earlier = failover.recovery else { return }
         (sources, uncompared, abandoned) = (earlier.sources, earlier.uncompared, earlier.abandoned)
-        recovered = earlier.recovered
+        // If there was only one generation, a server or reader that has missed it shares all that it has inherited.
+        let isOnly = earlier.inherited.map { Generation.firstTransactions(in: $0) == earlier.generation.firstTransaction } == true
+        recovered = isOnly ? earlier.inherited ?? GTIDSet() : earlier.recovered
     }
 
     /// Whether a server or reader is on the other side of an earlier recovery: only it or the log has the ``Generation/firstTransaction``.
@@ -69,6 +71,12 @@ package struct Recovery: Hashable, Sendable {
         let own = generation.firstTransaction
         return stage == .claimed && !own.isSubset(of: gtids)
             && Generation.firstTransactions(in: gtids) != Generation.firstTransactions(in: inherited ?? log).subtracting(own)
+    }
+
+    /// The transactions that have the same rows in the log and at a server or reader that ``isForked(_:log:)``. None are known if it has
+    /// followed a recovery that the log has not: that recovery may have abandoned the end of the recovered log.
+    package func beforeFork(of gtids: GTIDSet, log: GTIDSet) -> GTIDSet {
+        Generation.firstTransactions(in: gtids).isSubset(of: inherited ?? log) ? recovered : GTIDSet()
     }
 
     mutating func addSources(_ serverUUIDs: [String], areRegistered: Bool) {

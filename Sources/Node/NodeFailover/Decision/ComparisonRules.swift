@@ -17,7 +17,7 @@ struct ComparisonRules: ServerRuleList {
         Rule("disconnect a replica from the old cluster", \.disconnect),
         Rule("let a replica apply its relay log") { $0.facts.unapplied.intersection($0.extra).isEmpty ? nil : .idle },
         Rule("search a binlog for abandoned transactions", \.inspect),
-        Rule("save abandoned transactions") { $0.extra == $0.record.evidence.savedGTIDs ? nil : $0.perform(.saveAbandoned($0.extra)) },
+        Rule("save abandoned transactions", \.save),
         Rule("hold a server with abandoned transactions", \.hold),
     ]
 
@@ -37,12 +37,13 @@ struct ComparisonRules: ServerRuleList {
     /// Beyond a fork, the log has some of the ``extra`` GTIDs from the primary, and probably with the same rows. So they are not listed.
     private var abandoned: GTIDSet {
         guard let recovery = view.settings.recovery, recovery.isForked(facts.received, log: view.log) else { return extra }
-        return extra.subtracting(recovery.inherited ?? GTIDSet())
+        return extra.subtracting(recovery.inherited ?? view.log)
     }
 
     /// The old cluster, or nobody, acknowledges its commits. A writable replica with priority 0, such as a reporting server, is no primary.
     private var fence: Action? {
-        guard facts.actsAsPrimary, !decision.isFirstPrimary(server), server.priority > 0 || !facts.isReplicating else { return nil }
+        guard facts.actsAsPrimary, record.state != .primary, !decision.isHeir(server, facts), server.priority > 0 || !facts.isReplicating
+        else { return nil }
         return perform(.fence)
     }
 
@@ -51,7 +52,8 @@ struct ComparisonRules: ServerRuleList {
         guard extra.isSubset(of: record.evidence.harmless), decision.reused(among: extra).isEmpty else { return nil }
         // A writable first primary may still commit in a bypass, so it counts as compared only when the log inherits from it.
         guard !decision.isFirstPrimary(server) || !facts.actsAsPrimary else { return .idle }
-        let rejoins = server.standing == .member && !decision.isFirstPrimary(server) && facts.wasPrimary
+        // A named server may have to recover lost transactions first, and an operator may still name another one.
+        let rejoins = server.standing == .member && record.state != .primary && facts.wasPrimary
         return .change(.compared(name, rejoins: rejoins && (facts.persisted != nil || facts.isOffline)))
     }
 
@@ -76,9 +78,11 @@ struct ComparisonRules: ServerRuleList {
     }
 
     private var inspect: Action? {
-        let unknown = extra.subtracting(record.evidence.inspected)
+        let unknown = abandoned.subtracting(record.evidence.inspected)
         return unknown.isEmpty ? nil : perform(.findHarmless(unknown))
     }
+
+    private var save: Action? { abandoned.isEmpty || abandoned == record.evidence.savedGTIDs ? nil : perform(.saveAbandoned(abandoned)) }
 
     private var hold: Action? {
         let saved = record.evidence.saved
@@ -123,8 +127,10 @@ extension FailoverDecision {
         guard let recovery = view.settings.recovery else { return GTIDSet() }
         let all = facts.received.subtracting(rolledBackGTIDs(at: server, facts)).subtracting(server.undoing ?? GTIDSet())
         guard view.settings.isUncompared(server.serverUUID) else { return lateTransactions(among: all, of: server, recovery) }
-        guard !recovery.isForked(facts.received, log: view.log) || isFirstPrimary(server) else {
-            return all.subtracting(recovery.recovered)
+        // The log gets the generations that the first primary has followed, but that server cannot make up for one that it has missed.
+        let isAhead = isFirstPrimary(server) && Generation.firstTransactions(in: view.log).isSubset(of: facts.received)
+        guard !recovery.isForked(facts.received, log: view.log) || isAhead else {
+            return all.subtracting(recovery.beforeFork(of: facts.received, log: view.log))
         }
         guard let inherited = recovery.inherited else { return all.subtracting(view.log) }
         let primary = view.settings.openPrimary

@@ -38,7 +38,9 @@ extension ReplicaRequest {
         guard let held, let recovery = failover.recovery, !recovery.generation.firstTransaction.isSubset(of: held) else { return GTIDSet() }
         // The log may have other transactions under GTIDs that it has got since the recovery.
         let continued = state.executed.committed(at: recovery.continuingUUID)
-        let common = recovery.isForked(held, log: state.executed) ? recovery.recovered : recovery.inherited?.union(continued)
+        let common =
+            recovery.isForked(held, log: state.executed)
+            ? recovery.beforeFork(of: held, log: state.executed) : recovery.inherited?.union(continued)
         let ahead = held.subtracting(common ?? state.executed)
         return Set(recovery.sources + failover.servers.map(\.serverUUID)).subtracting([replicaUUID])
             .reduce(GTIDSet()) { $0.union(ahead.committed(at: $1)) }
