@@ -49,7 +49,8 @@ struct ComparisonRules: ServerRuleList {
 
     /// The usual case. Transactions that change no data, such as a FLUSH, are left to the rules for replicas and former primaries.
     private var recordClean: Action? {
-        guard extra.isSubset(of: record.evidence.harmless), decision.reused(among: extra).isEmpty else { return nil }
+        // Beyond a fork, GTIDs that the log knows to be covered are left to the ``CoverRules``.
+        guard abandoned.isSubset(of: record.evidence.harmless), decision.reused(among: extra).isEmpty else { return nil }
         // A writable first primary may still commit in a bypass, so it counts as compared only when the log inherits from it.
         guard !decision.isFirstPrimary(server) || !facts.actsAsPrimary else { return .idle }
         // A named server may have to recover lost transactions first, and an operator may still name another one.
