@@ -104,6 +104,7 @@ extension Log {
 
 extension LogState {
     mutating func fold(_ entry: LogEntry) throws(LogError) {
+        // The callers have just encoded the entry from bytes. No entry that was read or received gets here.
         guard case .bytes(let payload) = entry.payload else { preconditionFailure("the entries of a recovery are in memory") }
         do throws(CodecError) { try fold(entry.header, payload: payload.span.bytes) } catch {
             throw LogError(.io, file: "the recovered log", index: entry.header.index, error.reason)

@@ -81,6 +81,7 @@ extension Log {
         with segments: [RestoredSegment], in directory: String, fileSystem: any FileSystem = RealFileSystem(), options: LogOptions,
         keepsEnd: Bool
     ) throws(LogError) {
+        // The caller has found the segment that both logs share, so the list has at least that one.
         guard let first = segments.first else { preconditionFailure("an extension needs a segment") }
         let place = DataDirectory(path: directory)
         let lock = try fileSystem.lock(place.lock)

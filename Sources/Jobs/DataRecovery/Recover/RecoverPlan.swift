@@ -71,6 +71,7 @@ package struct RecoverPlan: Sendable {
             archiveFailure = error
         }
         (advance, archiveURL, hidden) = (found?.advance, found?.url, found?.hidden ?? [])
+        // Only a request with a source gets here without a node. `find` has then returned the end of the archive, or has thrown.
         guard let state = found?.advance?.cluster.state ?? node?.state, let name = request.source?.name ?? node?.name else {
             preconditionFailure("a restore has thrown if it has found nothing")
         }
