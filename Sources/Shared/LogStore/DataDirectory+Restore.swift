@@ -48,7 +48,7 @@ extension DataDirectory {
         try fileSystem.syncDirectory(segments)
     }
 
-    /// The directory that gets the log which an unfinished restore replaces; nil if there is no such log.
+    /// Where an unfinished restore moves the former log; nil unless a restore is replacing a log.
     func placeOfReplacedLog(_ fileSystem: any FileSystem) throws(LogError) -> DataDirectory? {
         guard try fileSystem.exists(restoring) else { return nil }
         let text = String(decoding: try fileSystem.open(restoring, .read).bytes(at: 0, count: Self.indexDigits), as: UTF8.self)

@@ -26,7 +26,7 @@ package struct StoredLog: Sendable {
         try self.init(directory, fileSystem)
     }
 
-    /// The log that an unfinished restore replaces, wherever it is by now; nil if there is no such log.
+    /// The former log during an unfinished restore, before or after its move; nil unless a restore is replacing a log.
     package static func replacedByRestore(in directory: String, fileSystem: any FileSystem = RealFileSystem()) throws(LogError)
         -> StoredLog?
     {

@@ -44,7 +44,7 @@ package struct RecoverPlan: Sendable {
 
     /// Changes nothing.
     ///
-    /// - Throws: ``ToolError`` if there is no log to begin with, or the archive may have a newer one and cannot be used.
+    /// - Throws: ``ToolError`` if neither the directory nor the archive has a log, or if the archive may be newer but is unusable.
     package init(_ request: RecoverRequest) throws(ToolError) {
         self.request = request
         let replacement: Replacement?

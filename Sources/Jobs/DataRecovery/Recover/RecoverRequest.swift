@@ -38,7 +38,7 @@ package struct RecoverRequest: Sendable {
     /// Opens the archive with the files of the options. Without them, it uses the keys and the credentials that the node's log has sealed.
     ///
     /// - Parameter stored: the archive in the node's log.
-    /// - Returns: nil if there is no archive. The credentials are those of `--credentials-file`.
+    /// - Returns: the archive, and the credentials from `--credentials-file`; nil without an archive.
     func openArchive(stored: ArchiveSettings?) throws(ToolError) -> (store: ArchiveStore, credentials: StoreCredentials?)? {
         guard let url = source?.url ?? stored?.url else { return nil }
         var access = access

@@ -18,7 +18,7 @@ struct StateFile: Sendable {
     /// The admin addresses of the nodes.
     let endpoints: [String]
 
-    /// - Returns: nil if there is no file. If it is about other nodes, only its generations count.
+    /// - Returns: nil without a file. From a file for other nodes, only the generations are read.
     /// - Throws: ``ToolError`` if it cannot be read.
     func read() throws(ToolError) -> ProxyState? {
         guard let text = try TextFile.read(path) else { return nil }

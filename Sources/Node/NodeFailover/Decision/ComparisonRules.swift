@@ -40,7 +40,7 @@ struct ComparisonRules: ServerRuleList {
         return extra.subtracting(recovery.inherited ?? view.log)
     }
 
-    /// The old cluster, or nobody, acknowledges its commits. A writable replica with priority 0, such as a reporting server, is no primary.
+    /// This cluster does not acknowledge such a primary's commits. A writable replica with priority 0, as for reports, is not fenced.
     private var fence: Action? {
         guard facts.actsAsPrimary, record.state != .primary, !decision.isHeir(server, facts), server.priority > 0 || !facts.isReplicating
         else { return nil }
