@@ -11,13 +11,16 @@ import Testing
     private static let first = environment["KINGBUS_FIRST_SEED"].flatMap { UInt64($0) } ?? 1
     private static let count =
         environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (environment["KINGBUS_LONG"] == "1" ? 2000 : runsAllTests ? 300 : 10)
+    /// They have found a fault that the first 300 seeds miss.
+    private static let rareSeeds: [UInt64] = [508, 901, 1012, 1103, 1132, 1473, 1757, 1784, 1819, 1918, 1999]
     /// The number of seeds with which a mutant must be found.
     private static let mutantSeeds: UInt64 = 500
 
     @Test func `a replaced cluster never has authority again, and no confirmed commit is lost silently`() {
         var runs: [RecoverySimulation.Totals] = []
         var violations = 0
-        for seed in Self.seed.map({ [$0] }) ?? Array(Self.first..<Self.first + Self.count) where violations < 10 {
+        let seeds = Set(Self.first..<Self.first + Self.count).union(Self.first == 1 ? Self.rareSeeds : []).sorted()
+        for seed in Self.seed.map({ [$0] }) ?? seeds where violations < 10 {
             let simulation = RecoverySimulation(seed: seed)
             let violation = simulation.run()
             runs.append(simulation.totals)
