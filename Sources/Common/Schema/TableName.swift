@@ -11,6 +11,9 @@ package struct TableName: Hashable, Comparable, Sendable {
     /// For messages, and for SQL.
     package var quoted: String { "\(SQLText.identifier(database)).\(SQLText.identifier(table))" }
 
+    /// `shop.coupons`, or `shop` for a database.
+    package var plain: String { table.isEmpty ? database : "\(database).\(table)" }
+
     package static func < (left: TableName, right: TableName) -> Bool { (left.database, left.table) < (right.database, right.table) }
 
     /// The same names in lowercase, for servers that ignore the letter case of table names.

@@ -72,6 +72,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case hookFailed = "hook_failed"
     case serverHeld = "server_held"
     case serverSuspect = "server_suspect"
+    case serverRows = "server_rows"
     case serverReturning = "server_returning"
     case serverUnsuitable = "server_unsuitable"
     case serverSettings = "server_settings"

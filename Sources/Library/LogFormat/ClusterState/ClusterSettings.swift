@@ -134,8 +134,8 @@ extension ClusterSettings {
 
     /// All encrypted passwords. Every new one belongs here and in ``replaceSealed(_:)``. Otherwise it is lost when the secret changes.
     ///
-    /// The secrets of the archive, ``sealedServerLogin`` and ``sealedFormerPasswords`` are not among them, because a new case of ``PasswordOwner``
-    /// would break programs that use the library.
+    /// The secrets of the archive, the keys of rows, ``sealedServerLogin`` and ``sealedFormerPasswords`` are not among them, because a new case of
+    /// ``PasswordOwner`` would break programs that use the library.
     public var sealedPasswords: [(owner: PasswordOwner, sealed: [UInt8])] {
         var passwords: [(owner: PasswordOwner, sealed: [UInt8])] = []
         if !upstream.sealedPassword.isEmpty { passwords.append((.upstream, upstream.sealedPassword)) }
@@ -165,6 +165,7 @@ extension ClusterSettings {
             }
         }
         for index in failover.servers.indices { replace(&failover.servers[index].sealedPassword) }
+        failover.rows.replaceSealed(renewed)
         if var archive {
             replace(&archive.sealedCredentials)
             for index in archive.sealedKeys.indices { replace(&archive.sealedKeys[index]) }

@@ -41,6 +41,7 @@ public struct FailoverSettings: Hashable, Sendable {
     var retiredEpoch: UInt64 = 0
     /// Nil if the cluster was never recovered while it had registered servers.
     package var recovery: Recovery?
+    package var rows: RowRecord = RowRecord()
 
     /// The epoch of the primary, or of the last one if all servers were removed; 0 if there was none.
     package var epoch: UInt64 { primary?.epoch ?? retiredEpoch }
@@ -237,6 +238,7 @@ extension ClusterSettings {
             failover.servers.append(server)
             failover.servers.sort { $0.name < $1.name }
         }
+        failover.rows.forgetAll(except: failover.servers)
         if failover.primary == nil {
             failover.policy.refusalTime = .usual
             if featureLevel >= .nine { failover.policy.enablesEvents = true }
@@ -270,6 +272,7 @@ extension ClusterSettings {
         if failover.awaitsClaim, let server = failover[name] { failover.recovery?.addSources([server.serverUUID], areRegistered: true) }
         failover.servers.removeAll { $0.name == name }
         failover.endMaintenance { $0.server == name }
+        failover.rows.forgetAll(except: failover.servers)
         guard failover.servers.isEmpty else { return true }
         let old = failover
         failover = FailoverSettings()
@@ -291,6 +294,7 @@ extension ClusterSettings {
         }
         // These transactions are still needed, because the server may be registered again, or be the upstream.
         (failover.undone, failover.covers, failover.uncheckedAtRemoved) = (old.undone, old.covers, old.uncheckedAtRemoved)
+        failover.rows = old.rows
         return true
     }
 

@@ -121,7 +121,9 @@ public struct QueryResponse: Sendable {
 
     private mutating func receiveRow(_ payload: RawSpan) throws(CodecError) -> Action {
         if EOFPacket.isEOF(payload, capabilities: capabilities) {
-            try end(try EOFPacket(decoding: payload, capabilities: capabilities).status)
+            let packet = try EOFPacket(decoding: payload, capabilities: capabilities)
+            try end(packet.status)
+            result.warningCount = packet.warnings
             return .rows(result)
         }
         var reader = ByteReader(payload)

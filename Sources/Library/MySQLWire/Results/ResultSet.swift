@@ -5,6 +5,8 @@ public struct ResultSet: Hashable, Sendable {
     public var columns: [ColumnDefinition]
     /// Each with as many values as there are columns.
     public var rows: [[[UInt8]?]]
+    /// The number of warnings that the server has reported with the last row.
+    package var warningCount: UInt16 = 0
 
     public init(columns: [ColumnDefinition], rows: [[[UInt8]?]] = []) {
         self.columns = columns

@@ -14,6 +14,8 @@ package final class Sealer: Sendable {
     package static let serverPasswordLabel = "upstream-password"
     package static let archiveCredentialsLabel = "archive-credentials"
     package static let archiveKeyLabel = "archive-key"
+    /// The label of the keys of rows in the ``RowRecord``.
+    package static let rowKeysLabel = "row-keys"
     /// The label of the password with which registered servers log in at the nodes.
     static let serverLoginLabel = "server-login"
     private static let checkLabel = "key-check"
@@ -176,6 +178,7 @@ package final class Sealer: Sendable {
         if !settings.sealedFormerPasswords.isEmpty {
             values.append(SealedValue(label: formerPasswordsLabel, sealed: settings.sealedFormerPasswords))
         }
+        values += settings.failover.rows.sealedValues.map { SealedValue(label: rowKeysLabel, sealed: $0) }
         guard let archive = settings.archive else { return values }
         if !archive.sealedCredentials.isEmpty {
             values.append(SealedValue(label: archiveCredentialsLabel, sealed: archive.sealedCredentials, name: "archive credentials"))

@@ -79,8 +79,3 @@ extension MySQLSession {
         return false
     }
 }
-
-extension TableName {
-    /// `shop.coupons`, or `shop` for a database.
-    var plain: String { table.isEmpty ? database : "\(database).\(table)" }
-}
