@@ -179,6 +179,10 @@ let package = Package(
                 "NodeUpstream",
                 logging, nioCore, subprocess,
             ]),
+        // Compares the rows of the replicas with those of the primary.
+        module(
+            "NodeRows", in: "Sources/Node",
+            ["Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "NodeConsensus", "NodeFailover", logging]),
         // The HTTP server: the table of routes, their description, and the live page.
         module(
             "NodeAdmin", in: "Sources/Node",
@@ -246,8 +250,8 @@ let package = Package(
                 "Archive", "CLibcrypto", "ClusterAPI", "Common", "DataRecovery", "LogFormat", "LogStore", "MySQLClient", "MySQLWire",
                 "Networking",
                 "NodeAdmin", "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources",
-                "NodeServing", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "ToolArguments", "YAML", argumentParser,
-                logging, nioCore, nioPosix, nioSSL, lifecycle, unixSignals,
+                "NodeRows", "NodeServing", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "ToolArguments", "YAML",
+                argumentParser, logging, nioCore, nioPosix, nioSSL, lifecycle, unixSignals,
             ]),
         // Shows and administers a cluster.
         program(

@@ -1,31 +1,33 @@
 import Common
 
-/// Lets other threads wake or stop the ``DecisionLoop``, which sleeps here between two decisions. A wake-up that comes during a decision is
-/// kept, so the loop never sleeps through an event.
-final class WakeSignal: @unchecked Sendable {  // `lock` protects the two flags.
+/// Lets other threads wake or stop a loop such as the ``DecisionLoop``, which sleeps here between two steps. A wake-up that comes during a
+/// step is kept, so the loop never sleeps through an event.
+package final class WakeSignal: @unchecked Sendable {  // `lock` protects the two flags.
     private let lock = Monitor()
     private var isWoken = false
     private var hasStopped = false
 
+    package init() {}
+
     /// Whether the node is shutting down.
     var isStopped: Bool { lock.locked { hasStopped } }
 
-    func wake() {
+    package func wake() {
         lock.locked {
             isWoken = true
             lock.changed()
         }
     }
 
-    func stop() {
+    package func stop() {
         lock.locked {
             hasStopped = true
             lock.changed()
         }
     }
 
-    /// Sleeps until a wake-up, the stop, or the timeout, and returns false after the stop. Only the decision loop calls this.
-    func sleep(atMostMilliseconds timeout: UInt64) -> Bool {
+    /// Sleeps until a wake-up, the stop, or the timeout, and returns false after the stop. Only the loop calls this.
+    package func sleep(atMostMilliseconds timeout: UInt64) -> Bool {
         lock.locked {
             let deadline = MonotonicTime.inMilliseconds(timeout)
             while !isWoken, !hasStopped, lock.wait(until: deadline) {}

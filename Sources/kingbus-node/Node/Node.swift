@@ -15,6 +15,7 @@ import NodeFailover
 import NodeOperations
 import NodePeers
 import NodeResources
+import NodeRows
 import NodeServing
 import NodeStatus
 import NodeUpstream
@@ -33,6 +34,7 @@ final class Node: Sendable {
     private let consensus: Consensus
     private let upstream: Upstream
     private let failover: Failover
+    private let rows: RowComparison
     private let mysql: MySQLService
     private let diskGuard: DiskGuard
     private let repair: Repair
@@ -127,6 +129,7 @@ final class Node: Sendable {
         failover = Failover(
             consensus: consensus, upstream: upstream, sealer: sealer, times: times, address: configuration.mysqlAdvertise,
             caFile: configuration.publicAuthority, hook: configuration.failoverHook, logger: logger)
+        rows = RowComparison(consensus: consensus, failover: failover, sealer: sealer, logger: logger)
         let upstream = upstream
         let reporter = Reloadable<Reporter?>(nil)
         self.reporter = reporter
@@ -352,6 +355,7 @@ final class Node: Sendable {
                 }
                 upstream.ingestTermChanged(term)
                 failover.wake()
+                rows.wake()
                 reporter.reportNow()
             }
             consensus.onSettingsChange = { [self] settings in
@@ -360,6 +364,7 @@ final class Node: Sendable {
                 peers.setFeatureLevel(settings.featureLevel)
                 upstream.settingsChanged(settings.upstream)
                 failover.settingsChanged(settings.failover)
+                rows.wake()
                 observer.serverChanges.announce()
                 // End the dumps of former primaries. They may have begun before another primary was chosen.
                 mysql.registry.closeDumps(of: Set(settings.failover.servers.filter { $0.standing == .left }.map(\.serverUUID)))
@@ -397,6 +402,7 @@ final class Node: Sendable {
                 changes.announce()
                 reporter.reportNow()
             })
+        rows.start()
         repairTask.withLock { task in
             task = Task { [repair, rewriter] in
                 async let rewriting: Void = rewriter.run()
@@ -463,6 +469,7 @@ final class Node: Sendable {
     private func shutDown() async {
         logger.info("stopping")
         ServiceManager.shared?.reportStop()
+        rows.stop()
         failover.stop()
         archiver.stop()
         diskGuard.stop()

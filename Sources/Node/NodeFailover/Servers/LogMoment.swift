@@ -65,5 +65,5 @@ package struct LogTimes: Sendable {
 
 extension LogState {
     /// The GTIDs that every server must get: the log's, except those that the cluster never got, or whose loss an operator has accepted.
-    var requiredOfServers: GTIDSet { executed.subtracting(lost).subtracting(settings.upstream.acceptedLoss) }
+    package var requiredOfServers: GTIDSet { executed.subtracting(lost).subtracting(settings.upstream.acceptedLoss) }
 }

@@ -48,6 +48,9 @@ struct TableShape {
         /// An expression that has the same text in the table and in its copy. In JSON, the DECIMAL 2.50 becomes the double 2.5.
         var compared: String { kind == .float ? copied : kind == .json ? "CAST(CAST(\(quoted) AS CHAR) AS JSON)" : quoted }
 
+        /// How it enters a checksum.
+        var form: RowChecksum.Form { kind == .number ? .number : kind == .float || kind == .time ? .printed : .long }
+
         /// The condition that it has the same value in the restored row `r` as a column of the same type in the row `p`.
         func isSame(as present: String) -> String {
             let values = ["p.\(SQLText.identifier(present))", "r.\(quoted)"]
@@ -206,8 +209,8 @@ struct TableShape {
     ///   - table: this table or a copy.
     ///   - asDumped: whether a FLOAT counts only with the digits that a dump has.
     func checksum(of table: TableName, in session: MySQLSession, asDumped: Bool = false) throws(ToolError) -> Checksum {
-        let values = columns.map { "IFNULL(CRC32(\(asDumped && $0.isShortFloat ? $0.quoted : $0.compared)), '')" }.joined(separator: ", ")
-        let row = try session.rows("SELECT COUNT(*), IFNULL(SUM(CRC32(CONCAT_WS(',', 0, \(values)))), 0) FROM \(table.quoted)").first
+        let values = columns.map { RowChecksum.value(asDumped && $0.isShortFloat ? $0.quoted : $0.compared, as: $0.form) }
+        let row = try session.rows("SELECT \(RowChecksum.countAndSum(of: RowChecksum.hash(of: values))) FROM \(table.quoted)").first
         guard let row, let count = UInt64(row[0]) else {
             throw ToolError(.failure, "\(session.name) did not return a row count for \(table.plain)")
         }

@@ -1,0 +1,216 @@
+import Common
+import LogFormat
+import LogStore
+import Logging
+import MySQLClient
+import NodeBase
+import NodeConsensus
+import NodeFailover
+
+/// The work of ``RowComparison`` in one term of a leader: it runs the pass and the check of repairs by turns, and lets the servers rest.
+/// Whatever goes wrong, it drops both, and continues from the pass's last checkpoint. One thread uses it.
+final class ComparisonLoop {
+    /// What the running work was made for. It is dropped if any of this changes.
+    private struct Setting: Equatable {
+        var step: PrimaryStep
+        var policy: RowRecord.Policy
+        var passNumber: UInt64?
+        var members: [String]
+        /// The replicas that can be compared, with ``ComparisonScope/isStrict(_:)``.
+        var replicas: [String: Bool]
+    }
+
+    /// How often the cursor is committed. A new leader repeats the work since then.
+    private static let saveMilliseconds: UInt64 = 600_000
+    private static let repairMilliseconds: UInt64 = 60_000
+    /// The oldest polls by which the work goes on. It also limits a rest, so that connections close soon after a pause begins.
+    private static let scopeMilliseconds: UInt64 = 200
+    private static let idleMilliseconds: UInt64 = 1000
+
+    let term: UInt64
+    private let node: RowComparison.Parts
+    private var schedule = PassSchedule()
+    private var servers: [String: ComparedServer] = [:]
+    private var scope: (value: ComparisonScope, until: MonotonicTime)?
+    private var setting: Setting?
+    private var pass: ComparisonPass?
+    private var repairs: (check: RepairCheck, startedAt: MonotonicTime)?
+    private var checkpoint: (passNumber: UInt64, value: ComparisonPass.Checkpoint)?
+    private var nextSave = MonotonicTime.inMilliseconds(ComparisonLoop.saveMilliseconds)
+    private var nextRepairs = MonotonicTime.now
+    private var notBefore = MonotonicTime.now
+    private var waitMilliseconds: UInt64 = 1
+
+    /// Nil unless a pass is being worked on.
+    private(set) var progress: RowComparison.Progress?
+
+    init(term: UInt64, node: RowComparison.Parts) { (self.term, self.node) = (term, node) }
+
+    /// Takes a step, and returns the time until the next one in milliseconds.
+    func advance() -> UInt64 {
+        let settings = node.consensus.committed.snapshot.state.settings
+        let (record, now) = (settings.failover.rows, UnixTime.now.seconds)
+        if record.pass == nil { progress = nil }
+        let hasWork =
+            record.pass != nil || record.isPassRequested
+            || settings.failover.servers.contains {
+                record[$0.serverUUID].differs || PassSchedule.isDue($0.serverUUID, in: record, at: now)
+            }
+        guard hasWork, settings.failover.servers.count > 1 || record.pass != nil else { return suspend(for: 60 * Self.idleMilliseconds) }
+        if scope.map({ .now >= $0.until || $0.value.view.settings != settings.failover }) ?? true {
+            scope = (ComparisonScope(node.failover.view(), level: settings.featureLevel), .inMilliseconds(Self.scopeMilliseconds))
+        }
+        guard let scope = scope?.value, scope.pause == nil, let step = scope.view.settings.primary,
+            let primary = scope.view.settings.openPrimary
+        else { return suspend(for: Self.idleMilliseconds) }
+        let restedAt = servers.values.map(\.restedAt).reduce(notBefore, max)
+        if case let now = MonotonicTime.now, now < restedAt {
+            return min(Self.scopeMilliseconds, UInt64(restedAt.seconds(since: now) * 1000) + 1)
+        }
+        guard !node.failover.isThrottling else { return Self.idleMilliseconds }
+        let writer = FindingWriter(consensus: node.consensus, failover: node.failover, sealer: node.sealer, term: term, step: step)
+        do {
+            guard let hasWorked = try work(scope, primary: primary, writer) else { return suspend(for: Self.idleMilliseconds) }
+            // A replica that has not caught up within a moment may need minutes.
+            waitMilliseconds = hasWorked ? 1 : min(2 * waitMilliseconds, Self.scopeMilliseconds)
+            return hasWorked ? 0 : waitMilliseconds
+        } catch {
+            if let (name, reason) = (error as? ComparisonFailure)?.cause {
+                if progress?.problem != reason { node.logger.info("the comparison of rows is interrupted: \(reason)") }
+                progress?.problem = reason
+                if name != primary.name, let server = settings.failover[name] {
+                    schedule.recordTrouble(at: server.serverUUID, in: record, at: now)
+                }
+            }
+            notBefore = .inMilliseconds(Self.idleMilliseconds)
+            return suspend(for: Self.idleMilliseconds)
+        }
+    }
+
+    /// Drops the work, and closes the connections.
+    private func suspend(for milliseconds: UInt64) -> UInt64 {
+        (setting, pass, repairs) = (nil, nil, nil)
+        for server in servers.values { server.disconnect() }
+        return milliseconds
+    }
+
+    /// - Returns: whether a step was taken; nil if there is nothing to do or to wait for.
+    private func work(_ scope: ComparisonScope, primary: RegisteredServer, _ writer: FindingWriter) throws -> Bool? {
+        let (record, replicas) = (scope.view.settings.rows, scope.replicas)
+        let action = schedule.decide(record, primary: primary.serverUUID, replicas: replicas.map(\.serverUUID), at: scope.view.now)
+        var members: [String] = []
+        switch action {
+        case .idle: break
+        case .run(let running): members = running
+        case .begin, .drop, .abandon:
+            try perform(action, on: record, writer)
+            return true
+        }
+        let strictness = Dictionary(replicas.map { ($0.serverUUID, scope.isStrict($0)) }) { first, _ in first }
+        let wanted = Setting(
+            step: writer.step, policy: record.policy, passNumber: record.pass?.number, members: members, replicas: strictness)
+        if wanted != setting {
+            _ = suspend(for: 0)
+            servers = servers.filter { uuid, server in scope.view.settings[server.name]?.serverUUID == uuid }
+            setting = wanted
+        }
+        func parties(of replica: RegisteredServer) -> Round.Parties {
+            Round.Parties(
+                primary: server(primary, record.policy), replica: server(replica, record.policy), isStrict: scope.isStrict(replica),
+                log: ClusterLog(committed: node.consensus.committed, catalog: node.consensus.log.catalog))
+        }
+        if pass == nil, let stored = record.pass, !members.isEmpty {
+            pass = ComparisonPass(
+                number: stored.number, from: startingPoint(of: stored), primary: server(primary, record.policy),
+                replicas: replicas.filter { members.contains($0.serverUUID) }.map(parties), writer: writer)
+        }
+        if repairs == nil, .now >= nextRepairs {
+            var all: [String: Round.Parties?] = [:]
+            for other in scope.view.settings.servers where other.name != primary.name {
+                all[other.serverUUID] = .some(replicas.contains(other) ? parties(of: other) : nil)
+            }
+            repairs = (RepairCheck(primary: server(primary, record.policy), replicas: all, writer: writer), .now)
+            nextRepairs = .inMilliseconds(Self.repairMilliseconds)
+        }
+        guard pass != nil || repairs != nil else { return nil }
+        let hasRepaired = try advanceRepairs()
+        return try advancePass(record.pass?.number, primary: primary.serverUUID, writer) || hasRepaired
+    }
+
+    private func server(_ registered: RegisteredServer, _ policy: RowRecord.Policy) -> ComparedServer {
+        let (name, node) = (registered.name, node)
+        let server =
+            servers[registered.serverUUID]
+            ?? ComparedServer(name: name, serverUUID: registered.serverUUID, percent: policy.percent, stopper: node.stopper) {
+                options throws(ClientError) in
+                // Its password may have changed since.
+                try node.failover.connect(
+                    to: node.consensus.committed.snapshot.state.settings.failover[name] ?? registered, options: options)
+            }
+        server.percent = policy.percent
+        servers[registered.serverUUID] = server
+        return server
+    }
+
+    private func perform(_ action: PassSchedule.Action, on seen: RowRecord, _ writer: FindingWriter) throws(FindingWriter.Refused) {
+        try writer.commit { record in
+            guard record.pass?.number == seen.pass?.number, record.results == seen.results else { return false }
+            switch action {
+            case .begin(let servers, let startedAt): record.beginPass(with: servers, at: startedAt)
+            case .drop(let servers): for server in servers { record.pass?.servers[server] = nil }
+            case .abandon: record.pass = nil
+            case .idle, .run: break
+            }
+            return true
+        }
+    }
+
+    /// This leader's own checkpoint is newer than the committed one. If the committed one cannot be opened, the pass reads all again.
+    private func startingPoint(of stored: RowRecord.Pass) -> ComparisonPass.Checkpoint {
+        if let checkpoint, checkpoint.passNumber == stored.number { return checkpoint.value }
+        nextSave = .inMilliseconds(Self.saveMilliseconds)
+        guard let cursor: ComparisonPass.Cursor = node.sealer.openRowKeys(stored.sealedCursor) else { return ComparisonPass.Checkpoint() }
+        return ComparisonPass.Checkpoint(cursor: cursor, tallies: stored.servers)
+    }
+
+    private func advanceRepairs() throws -> Bool {
+        guard let (check, startedAt) = repairs else { return false }
+        guard check.isDone else { return try check.advance() }
+        // A check that must scan a table leaves at least as much time to the pass.
+        nextRepairs = max(nextRepairs, .inMilliseconds(UInt64(MonotonicTime.now.seconds(since: startedAt) * 1000)))
+        repairs = nil
+        return true
+    }
+
+    private func advancePass(_ number: UInt64?, primary: String, _ writer: FindingWriter) throws -> Bool {
+        guard let pass, let number else { return false }
+        if progress == nil { progress = pass.progress }
+        let hasWorked = try pass.advance()
+        let (reached, problem) = (pass.checkpoint, progress?.problem)
+        progress = pass.progress
+        if reached == checkpoint?.value { progress?.problem = problem } else { schedule.recordProgress() }
+        if pass.isDone {
+            let now = UnixTime.now.seconds
+            try writer.commit { record in
+                guard record.pass?.number == number else { return false }
+                let tallies = record.pass?.servers.keys.map { ($0, reached.tallies[$0] ?? RowRecord.Tally()) } ?? []
+                record.endPass(with: Dictionary(uniqueKeysWithValues: tallies), primary: primary, at: now)
+                return true
+            }
+            node.logger.info("the comparison of rows has read all tables", metadata: ["rows": "\(reached.cursor.rowCount)"])
+            return true
+        }
+        checkpoint = (number, reached)
+        guard .now >= nextSave else { return hasWorked }
+        let (cursor, percent) = (node.sealer.sealRowKeys(reached.cursor), pass.progress.percent)
+        try writer.commit { record in
+            guard let stored = record.pass, stored.number == number else { return false }
+            for server in stored.servers.keys { record.pass?.servers[server] = reached.tallies[server] ?? RowRecord.Tally() }
+            record.pass?.sealedCursor = cursor
+            record.pass?.percent = percent
+            return true
+        }
+        nextSave = .inMilliseconds(Self.saveMilliseconds)
+        return true
+    }
+}
