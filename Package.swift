@@ -310,7 +310,8 @@ let package = Package(
             [
                 "Archive", "CAllocations", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking",
                 "NodeAdmin",
-                "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources", "NodeServing",
+                "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources", "NodeRows",
+                "NodeServing",
                 "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "TestSupport", "YAML", "kingbus-node", argumentParser,
                 hummingbird, hummingbirdTesting, logging, nioCore, nioEmbedded, nioPosix, nioSSL, lifecycle,
             ],
@@ -360,7 +361,7 @@ let package = Package(
             "IntegrationTests",
             [
                 "Archive", "BinlogInput", "CZlib", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeFailover",
-                "ObjectStore", "TestSupport", "YAML", logging,
+                "NodeRows", "ObjectStore", "TestSupport", "YAML", logging,
             ],
             exclude: ["Clients/Python", "Inspection/SQL", "Proxy/Programs"]),
     ],

@@ -155,12 +155,7 @@ final class ComparisonLoop {
     private func perform(_ action: PassSchedule.Action, on seen: RowRecord, _ writer: FindingWriter) throws(FindingWriter.Refused) {
         try writer.commit { record in
             guard record.pass?.number == seen.pass?.number, record.results == seen.results else { return false }
-            switch action {
-            case .begin(let servers, let startedAt): record.beginPass(with: servers, at: startedAt)
-            case .drop(let servers): for server in servers { record.pass?.servers[server] = nil }
-            case .abandon: record.pass = nil
-            case .idle, .run: break
-            }
+            action.apply(to: &record)
             return true
         }
     }
@@ -193,8 +188,7 @@ final class ComparisonLoop {
             let now = UnixTime.now.seconds
             try writer.commit { record in
                 guard record.pass?.number == number else { return false }
-                let tallies = record.pass?.servers.keys.map { ($0, reached.tallies[$0] ?? RowRecord.Tally()) } ?? []
-                record.endPass(with: Dictionary(uniqueKeysWithValues: tallies), primary: primary, at: now)
+                record.endPass(with: reached.tallies, primary: primary, at: now)
                 return true
             }
             node.logger.info("the comparison of rows has read all tables", metadata: ["rows": "\(reached.cursor.rowCount)"])

@@ -31,7 +31,7 @@ struct SourceFile {
         return place(envelope.event(type, body))
     }
 
-    private mutating func place(_ bytes: [UInt8]) -> SourceEvent {
+    mutating func place(_ bytes: [UInt8]) -> SourceEvent {
         defer { position += UInt64(bytes.count) }
         return SourceEvent(bytes: bytes, file: name, position: position)
     }
@@ -82,7 +82,11 @@ struct SourceFile {
     mutating func compressedTransaction(_ number: UInt64, rowBytes: [Int]) -> [SourceEvent] {
         var inner = SourceFile("")
         inner.checksum = .none
-        let payload = inner.transaction(number, rowBytes: rowBytes).dropFirst().flatMap(\.bytes)
+        return compressedTransaction(number, of: inner.transaction(number, rowBytes: rowBytes).dropFirst().flatMap(\.bytes))
+    }
+
+    /// - Parameter payload: events without checksums.
+    mutating func compressedTransaction(_ number: UInt64, of payload: [UInt8]) -> [SourceEvent] {
         var body: [UInt8] = []
         for (field, value) in [(2 as UInt64, 255 as UInt64), (1, UInt64(payload.count))] {
             var encoded: [UInt8] = []

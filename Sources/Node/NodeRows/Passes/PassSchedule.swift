@@ -13,6 +13,15 @@ struct PassSchedule {
         case drop([String])
         /// Gives up a pass that has no replica left.
         case abandon
+
+        func apply(to record: inout RowRecord) {
+            switch self {
+            case .begin(let servers, let startedAt): record.beginPass(with: servers, at: startedAt)
+            case .drop(let servers): for server in servers { record.pass?.servers[server] = nil }
+            case .abandon: record.pass = nil
+            case .idle, .run: break
+            }
+        }
     }
 
     /// From the end of one pass to the start of the next.

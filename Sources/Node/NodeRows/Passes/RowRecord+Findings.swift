@@ -42,7 +42,8 @@ extension RowRecord {
     mutating func endPass(with tallies: [String: Tally], primary: String, at time: UInt64) {
         for server in pass.map({ Array($0.servers.keys) }) ?? [] {
             self[server].comparedAt = time
-            guard server != primary, let tally = tallies[server] else { continue }
+            guard server != primary else { continue }
+            let tally = tallies[server] ?? Tally()
             self[server].tally = tally
             guard !self[primary].isMarked else { continue }
             self[server].hasUnlisted = tally.unlisted > 0

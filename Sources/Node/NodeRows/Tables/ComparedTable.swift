@@ -8,7 +8,10 @@ struct ComparedTable: Hashable {
     let columns: [ComparedColumn]
     /// The unique indexes by which it can be read in chunks, the primary key first.
     let keys: [TableKey]
+}
 
+extension ComparedTable {
+    /// Reads the definition.
     init(_ name: TableName, at server: ComparedServer) throws(ComparisonFailure) {
         self.name = name
         let columns = try Self.columns(of: name, at: server)

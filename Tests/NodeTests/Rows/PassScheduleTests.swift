@@ -1,0 +1,126 @@
+import Common
+import LogFormat
+import MySQLClient
+import Testing
+
+@testable import NodeFailover
+@testable import NodeRows
+@testable import NodeStatus
+
+@Suite final class PassScheduleTests {
+    private static let day: UInt64 = 86_400
+    private var (record, schedule) = (RowRecord(), PassSchedule())
+
+    /// Decides with the primary `a`, and does to the record what the leader does.
+    private func decide(at now: UInt64, primary: String = "a", _ replicas: String...) -> PassSchedule.Action {
+        let action = schedule.decide(record, primary: primary, replicas: replicas, at: now)
+        action.apply(to: &record)
+        return action
+    }
+
+    private func endPass(at now: UInt64, _ tallies: [String: RowRecord.Tally] = [:]) {
+        record.endPass(with: tallies, primary: "a", at: now)
+    }
+
+    private func difference(_ table: String) -> RowRecord.Difference {
+        RowRecord.Difference(table: TableName(database: "shop", table: table), summary: "1 missing row")
+    }
+
+    @Test func `a pass begins after the registration, after a clone, on request, and after a week`() {
+        #expect(decide(at: 1) == .idle)
+        #expect(decide(at: 1, "b") == .begin(["a", "b"], startedAt: 1))
+        #expect(decide(at: 5, "b", "c") == .begin(["a", "b", "c"], startedAt: 1))
+        #expect(decide(at: 700, "b", "c", "d") == .run(["b", "c"]))
+        endPass(at: 1000)
+        #expect(decide(at: 1001, "b", "c") == .idle)
+        record.forget("c")
+        #expect(decide(at: 1002, "b", "c") == .begin(["a", "c"], startedAt: 1002))
+        endPass(at: 2000)
+        record.requestPass()
+        #expect(decide(at: 2001, "b", "c") == .begin(["a", "b", "c"], startedAt: 2001))
+        endPass(at: Self.day)
+        #expect(decide(at: 8 * Self.day - 1, "b", "c") == .idle)
+        #expect(decide(at: 8 * Self.day, "b", "c") == .begin(["a", "b", "c"], startedAt: 8 * Self.day))
+    }
+
+    @Test func `a pass waits for an absent replica as long as it has run, and then goes on without it`() {
+        _ = decide(at: 0, "b", "c")
+        #expect(decide(at: 100, "b") == .idle)
+        #expect(decide(at: 199, "b", "c") == .run(["b", "c"]))
+        #expect(decide(at: 300, "b") == .idle && decide(at: 599, "b") == .idle)
+        #expect(decide(at: 600, "b") == .drop(["c"]) && decide(at: 600, "b") == .run(["b"]))
+        endPass(at: 610)
+        #expect(record["c"].comparedAt == nil && decide(at: 620, "b", "c") == .idle)
+        #expect(decide(at: 660, "b", "c") == .begin(["a", "c"], startedAt: 660))
+    }
+
+    @Test func `a replica whose connection keeps failing leaves the pass, unless the pass moves on`() {
+        _ = decide(at: 0, "b")
+        schedule.recordTrouble(at: "b", in: record, at: 1)
+        schedule.recordProgress()
+        #expect(decide(at: 20, "b") == .run(["b"]))
+        schedule.recordTrouble(at: "b", in: record, at: 20)
+        #expect(decide(at: 39, "b") == .run(["b"]) && decide(at: 40, "b") == .drop(["b"]))
+        #expect(decide(at: 40, "b") == .abandon && decide(at: 41, "b") == .idle)
+    }
+
+    @Test func `a pass goes on with a new primary only if that has been in it`() {
+        _ = decide(at: 0, "b", "c")
+        #expect(decide(at: 1000, primary: "b", "a", "c") == .run(["a", "c"]))
+        #expect(decide(at: 1001, primary: "d", "a", "c") == .begin(["d", "a", "c"], startedAt: 1001))
+    }
+
+    @Test func `the record lists a bounded number of tables, and only a whole pass clears the others`() {
+        _ = decide(at: 0, "b")
+        record["b"].accepted = [difference("accepted").table]
+        for table in ["accepted"] + (0...RowRecord.maxListed).map({ "t\($0)" }) { record.add(difference(table), at: "b") }
+        #expect(record["b"].differences.map(\.table.table) == (0..<RowRecord.maxListed).map { "t\($0)" } && record["b"].hasUnlisted)
+        for listed in record["b"].differences { record.clear(listed.table, at: "b") }
+        #expect(record["b"].differs)
+        endPass(at: 1)
+        #expect(!record["b"].differs)
+    }
+
+    @Test func `only a pass that proves everything against a sound primary clears the mark of a filter`() {
+        var unproven = RowRecord.Tally()
+        unproven.unproven.append("shop.log: its engine is MyISAM")
+        record["b"].hadFilter = true
+        for (tally, primaryDiffers, staysMarked) in [
+            (unproven, false, true), (RowRecord.Tally(), true, true), (RowRecord.Tally(), false, false),
+        ] {
+            record["a"].differences = primaryDiffers ? [difference("orders")] : []
+            record.beginPass(with: ["a", "b"], at: 0)
+            endPass(at: 1, ["b": tally])
+            #expect(record["b"].hadFilter == staysMarked)
+        }
+    }
+
+    private func scope(_ change: (inout FailoverDecision.View) -> Void = { _ in }, level: FeatureLevel = .nine) -> ComparisonScope {
+        let view = ServerSamples.overview(seen: { view in
+            for name in ServerSamples.names { view[name].facts?.grants = Grants(["GRANT SELECT ON *.* TO `k`@`%`"]) }
+            change(&view)
+        }).view
+        return ComparisonScope(view, level: level)
+    }
+
+    @Test func `a replica is compared only while its rows follow from the log and can all be read`() {
+        func reason(_ change: (inout ObservedServer) -> Void) -> String? {
+            let scope = scope { change(&$0["db2"].facts!) }
+            return scope.reasonNotToCompare(scope.view.settings["db2"]!)
+        }
+        #expect(scope().pause == nil && scope().replicas.map(\.name) == ["db2", "db3"])
+        #expect(reason { $0.executed = ServerSamples.set("db1:1-11") } == nil)
+        #expect(reason { $0.executed = ServerSamples.set("db1:1-10,db2:1") } == "it has errant transactions")
+        #expect(reason { $0.channels[0].isApplying = false } == "its applier is not running")
+        #expect(reason { $0.channels[0].delaySeconds = 3600 } == "it lags by more than 10 minutes")
+        #expect(reason { $0.hasFreeConnection = false } == "it has reached max_connections")
+        #expect(reason { $0.grants = Grants(["GRANT SELECT ON `shop`.* TO `k`@`%`"]) }?.contains("may not read all tables") == true)
+    }
+
+    @Test func `nothing is compared while the primary changes, or beside older members`() {
+        #expect(scope(level: .eight).pause == "some members run a release before 0.9.0")
+        #expect(scope { $0["db1"].facts = nil }.pause == "the primary db1 cannot be read: it does not respond")
+        let leaving = ServerSamples.settings { _ = $0.leavePrimary(to: "db2", at: 1) }.failover
+        #expect(scope { $0.settings = leaving }.pause == "the primary is changing")
+    }
+}
