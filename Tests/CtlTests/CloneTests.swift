@@ -102,6 +102,23 @@ import Testing
         #expect(error?.has(.notCopied) == true)
     }
 
+    @Test func `a marked server is no donor, and a marked primary protects the servers without a mark`() {
+        var servers = Self.servers
+        func donor(isForced: Bool = false) -> String? {
+            CloneSubject.donor(for: "db4", release: ServerVersion(8, 0, 33), servers, onlyPrimary: false, isForced: isForced)?.name
+        }
+        func isRefused(_ uuid: String, databases: [String] = ["shop"]) -> Bool {
+            var subject = CloneSubject(replica: ReplicaServer(facts: ObservedServer()), databases: databases)
+            subject.replica.facts.serverUUID = uuid
+            return subject.refusalForRows(of: "db", servers) != nil
+        }
+        servers.servers[1].rowFindings = ["shop.t: 1 row is missing"]
+        #expect(donor() == "db1" && donor(isForced: true) == "db1" && !isRefused("u-db3"))
+        servers.servers[0].rowFindings = ["shop.t: 1 row is missing"]
+        #expect(donor() == nil && donor(isForced: true) == "db1")
+        #expect(isRefused("u-db3") && isRefused("u-removed") && !isRefused("u-db2") && !isRefused("u-new", databases: []))
+    }
+
     @Test func `the donor of a copy that was begun is known`() {
         var facts = ObservedServer()
         facts.persisted = ["clone_valid_donor_list": "db1:33060,\(ObservedServer.copyMarker)"]

@@ -126,6 +126,8 @@ final class StepWriter: Sendable {
         case .durability(let name, _, .synced): logger.notice("\(name) has durable settings", metadata: metadata)
         case .durability(let name, _, .unsynced):
             logger.warning("\(name) has non-durable settings, so a crash makes it suspect (it may be missing rows)", metadata: metadata)
+        case .filtered(let name): logger.warning("\(name) is not used: \(RowRecord.filterClause)", metadata: metadata)
+        case .discardComparison(let name): logger.info("the rows of \(name) must be compared again", metadata: metadata)
         case .beginReset(let name, _): logger.warning("the binlog of \(name) will be reset", metadata: metadata)
         case .endReset(let name): logger.notice("\(name) can be promoted again", metadata: metadata)
         case .checked(let gtids, let name): logger.info("\(name) has no changes of the rolled-back \(gtids.brief)", metadata: metadata)
@@ -150,6 +152,7 @@ extension FailoverDecision.Change {
         case .unbar: "trusted"
         case .events: "events"
         case .durability: "durability"
+        case .filtered, .discardComparison: "rows"
         case .bypasses: "bypass"
         case .beginReset: "resetting"
         case .endReset: "reset"

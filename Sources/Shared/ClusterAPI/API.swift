@@ -1,7 +1,7 @@
 /// Every route of a node's HTTP API. The node serves these values and clients call them, so both agree on paths and types.
 ///
 ///     let servers = try await client.call(API.servers).servers
-///     try await client.request(API.rejoinServer("db2"))
+///     try await client.request(API.adoptServer("db2"))
 package enum API {
     // MARK: The node
 
@@ -74,7 +74,7 @@ package enum API {
     package static let removeServerByBody: Route<ServerRemoval, ServersAnswer> = .init(.delete, "/v1/servers")
     package static let prepareServer: ItemRoute<ServerPreparation, HandoverAnswer> = .init(.post, "/v1/servers/{name}/prepare")
     package static let leaveServer: ItemRoute<ServerLeaving, HandoverAnswer> = .init(.post, "/v1/servers/{name}/leave")
-    package static let rejoinServer: ItemRoute<NoParameters, ServersAnswer> = .init(.post, "/v1/servers/{name}/rejoin")
+    package static let rejoinServer: ItemRoute<ServerAcceptance, ServersAnswer> = .init(.post, "/v1/servers/{name}/rejoin")
     package static let trimServer: ItemRoute<BinlogContent, TrimAnswer> = .init(.post, "/v1/servers/{name}/trim")
     package static let adoptServer: ItemRoute<NoParameters, FailoverAnswer> = .init(.post, "/v1/servers/{name}/adopt")
     package static let errant: ItemRoute<NoParameters, ErrantAnswer> = .init(.get, "/v1/servers/{name}/errant")

@@ -68,6 +68,9 @@ extension ServersCommand {
         @Flag(help: "With --clone: clone from the primary instead of a replica. Use this if the replicas are missing rows.")
         var fromPrimary = false
 
+        @Flag(help: "With --clone: go on although the primary's rows differ, so that the server may have rows which the primary lacks.")
+        var force = false
+
         @Option(
             help: ArgumentHelp(
                 "With --clone: an administrator account on the server, if the user in the URL does not exist there yet.",
@@ -84,6 +87,7 @@ extension ServersCommand {
             do throws(ToolError) { _ = try UpstreamURLs(parsing: [url]) } catch { throw ValidationError(error.description) }
             guard clone || login == nil else { throw ValidationError("--login needs --clone") }
             guard clone || !fromPrimary else { throw ValidationError("--from-primary needs --clone") }
+            guard clone || !force else { throw ValidationError("--force needs --clone") }
             guard login != nil || loginPasswordFile == nil else { throw ValidationError("--login-password-file needs --login") }
         }
 
@@ -98,7 +102,8 @@ extension ServersCommand {
             let answer: AdminClient.Reply<ServersAnswer>?
             if clone {
                 answer = try await CloneJob(
-                    addition, logins: logins(for: addition, registered), fromPrimary: fromPrimary, client, dialogue: dialogue
+                    addition, logins: logins(for: addition, registered), fromPrimary: fromPrimary, isForced: force, client,
+                    dialogue: dialogue
                 ).run(in: dialogue)
             } else {
                 answer = try await AddServerJob(addition, client, dialogue: dialogue).run(in: dialogue)

@@ -101,7 +101,7 @@ struct ServersCommand: AsyncParsableCommand {
 
     struct Rejoin: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Let a held server replicate again, or accept a suspect server.",
+            abstract: "Let a held server replicate again, or accept a server that may be missing rows.",
             discussion: """
                 A held server is one whose data may have diverged. It does not replicate until an operator acts; kingbus-ctl servers list \
                 shows why. The command saves the server's errant transactions to a file and rolls them back on that server.
@@ -109,6 +109,9 @@ struct ServersCommand: AsyncParsableCommand {
                 A suspect server crashed while running with non-durable settings, and may be missing rows. With this command you accept \
                 that risk: the server receives read connections again and can be promoted. The safe alternative is to re-clone it with \
                 servers add --clone.
+
+                The command also accepts a server whose rows differ from the primary's, or that has had a replication filter. It lists \
+                the tables first, and repairs nothing. If you accept the primary, its rows become the reference for the replicas.
 
                 EXAMPLES
                   kingbus-ctl servers rejoin db1
@@ -125,28 +128,44 @@ struct ServersCommand: AsyncParsableCommand {
         /// Whether to go on.
         ///
         /// - Throws: if the user declines, or cannot be asked.
-        func propose(isSuspect: Bool = false, in dialogue: Dialogue) throws(ToolError) -> Bool {
+        func propose(for server: ServerStatus? = nil, in dialogue: Dialogue) throws(ToolError) -> Bool {
             var dialogue = dialogue
             (dialogue.isDryRun, dialogue.isConfirmed) = (confirmation.dryRun, confirmation.yes)
-            let change =
-                isSuspect
-                ? "Puts \(name) back in service, ALTHOUGH IT MAY BE MISSING ROWS. If it is also held (kept from replicating), "
-                    + "rolls back its errant transactions"
-                : "If \(name) is held (kept from replicating), rolls back its errant transactions and resumes replication"
-            return try dialogue.allows(change)
+            var changes: [String] = []
+            if let findings = server?.rowFindings {
+                changes.append("Accepts \(name) WITH MISSING OR DIFFERENT ROWS (\(findings.joined(separator: "; ")))")
+            }
+            if server?.isSuspect == true {
+                changes.append(
+                    "Puts \(name) back in service, ALTHOUGH IT MAY BE MISSING ROWS. If it is also held (kept from replicating), "
+                        + "rolls back its errant transactions")
+            } else if changes.isEmpty || server?.standing == .held {
+                changes.append(
+                    "If \(name) is held (kept from replicating), rolls back its errant transactions and resumes replication. "
+                        + "ROWS THAT IT HAS SKIPPED OR LOST STAY MISSING")
+            }
+            return try dialogue.allows(changes.joined(separator: ". "))
         }
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let known = try await client.call(API.servers).servers.first { $0.name == name }
             if known == nil { throw ToolError(.failure, "no server '\(name)' is registered", apiCode: .unknownServer) }
-            guard try propose(isSuspect: known?.isSuspect == true, in: connection.dialogue) else { return .success }
-            let answer = try await client.request(API.rejoinServer(name))
+            guard try propose(for: known, in: connection.dialogue) else { return .success }
+            let answer = try await client.request(API.rejoinServer(name), ServerAcceptance(rowFindings: known?.rowFindings))
             let server = try answer.decoded().servers.first { $0.name == name }
             guard server?.isSuspect != true else {
                 throw ToolError(.failure, "Kingbus has not yet determined whether \(name) crashed", hint: "try again in a few seconds")
             }
+            // A server that was held or suspect has made progress even if it keeps a mark.
+            if let findings = server?.rowFindings, known?.standing != .held, known?.isSuspect != true {
+                throw ToolError(
+                    .failure, "\(name) is still marked: \(findings.joined(separator: "; "))",
+                    hint: "the server must respond, and have no replication filter; unlisted tables are listed by the next comparison. "
+                        + "Then run the command again")
+            }
             try print(answer) {
                 if known?.isSuspect == true { return "\(name) is no longer suspect; any rows that it lost are still missing\n" }
+                if known?.rowFindings != nil, known?.standing != .held { return "\(name) is accepted; its rows were not repaired\n" }
                 guard server?.standing != .member else { return "\(name) is replicating, or is the primary\n" }
                 guard server?.version == nil else { return "\(name) is being prepared to replicate (see kingbus-ctl servers list)\n" }
                 return "\(name) is allowed to rejoin, but it does not respond; if it was reinstalled, use servers add --clone\n"

@@ -24,6 +24,52 @@ extension IntegrationTests {
             }
         }
 
+        @Test("a replica that has had a filter keeps replicating, and is not used until it is accepted or cloned")
+        func filter() async throws {
+            let site = try await Site.forFailover()
+            try await site.insist("failover", "auto", "off")
+            let (primary, replica) = (site["db1"], site["db2"])
+            func setFilter(_ tables: String) async throws {
+                try await replica.execute("STOP REPLICA; CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (\(tables)); START REPLICA")
+            }
+            func isReadable() async throws -> Bool { try await site.node.get("/v1/servers/db2/replica").status == 200 }
+            func loseRow(_ id: Int) async throws {
+                try await eventually("readers") { try await isReadable() }
+                try await setFilter("safe.t")
+                try await primary.execute("INSERT INTO safe.t VALUES (\(id), 0)")
+                try await replica.waitToApply(try await primary.executedGTIDSet())
+                try await eventually("the mark") {
+                    String(decoding: try await site.node.get("/v1/servers").body, as: UTF8.self).contains("\"row_findings\"")
+                }
+            }
+            try await loseRow(1)
+            #expect(try await site.cluster.tryControl(["servers", "rejoin", "db2", "--yes"]).errors.contains("db2 is still marked"))
+            try await setFilter("")
+            try await waitForProblem("replicate_ignore_table", isShown: false, in: site)
+            #expect(try await !isReadable())
+            let forced = try await site.cluster.tryControl(["failover", "--to", "db2", "--force"])
+            #expect(forced.errors.contains("it may be missing rows"))
+            let unasked = try await site.cluster.tryControl(["servers", "rejoin", "db2"])
+            #expect(unasked.status == .code(64) && unasked.errors.contains("it may be missing rows"), "\(unasked)")
+            try await site.insist("servers", "rejoin", "db2", "--yes")
+
+            try await loseRow(2)
+            try await setFilter("")
+            try await primary.execute("GRANT BACKUP_ADMIN, CLONE_ADMIN, SHUTDOWN ON *.* TO kingbus")
+            try await replica.waitToApply(try await primary.executedGTIDSet())
+            // MySQL ends after a copy, and leaves the start to its supervisor.
+            async let restart: Void = {
+                try await eventually("the copy", within: .seconds(300)) { !replica.isRunning }
+                try await replica.start()
+            }()
+            let url = site.url(of: "db2", user: "kingbus")
+            try await site.cluster.control(
+                "servers", "add", "db2", url, "--clone", "--yes", "--password-file", site.folder.path("password"))
+            try await restart
+            try await eventually("readers") { try await isReadable() }
+            #expect(try await replica.value("SELECT COUNT(*) FROM safe.t") == "2")
+        }
+
         @Test("followers ask a replica little, and still see each change")
         func followers() async throws {
             let site = try await Site.forFailover()

@@ -28,6 +28,7 @@ enum AdminSamples {
         answer.servers[0].url = "mysql://k@db1:3306"
         answer.servers[0].replicationTLS = "verify-ca"
         (answer.servers[0].isSuspect, answer.servers[0].isChosen) = (true, true)
+        answer.servers[0].rowFindings = ["shop.orders: 3 rows are missing"]
         answer.servers[0].issuer = "any:AQID"
         answer.servers[0].problemCodes = ["advice"]
         return answer

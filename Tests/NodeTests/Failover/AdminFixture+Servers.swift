@@ -27,8 +27,8 @@ extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, Failove
         return AdminSamples.servers
     }
 
-    func rejoinServer(_ name: String) -> ServersAnswer {
-        note("rejoin \(name)")
+    func rejoinServer(_ name: String, _ acceptance: ServerAcceptance) -> ServersAnswer {
+        note("rejoin \(name)" + (acceptance.rowFindings.map { " with \($0.joined())" } ?? ""))
         return AdminSamples.servers
     }
 

@@ -116,9 +116,9 @@ import Testing
     }
 
     @Test(arguments: ["", "db2"])
-    func `a replica that leaves out changes is held in maintenance, too`(server: String) {
+    func `a replica that leaves out changes is marked in maintenance, too`(server: String) {
         let action = Self.next(Self.maintain(server)) { $0["db2"].facts!.channels[0].filters = ["replicate_ignore_db": "shop"] }
-        guard case .change(.standing(.held, "db2", _, _, _)) = action else { return #expect(Bool(false), "\(action)") }
+        #expect(action == .change(.filtered("db2")))
     }
 
     @Test(arguments: ["", "db1"])

@@ -180,7 +180,7 @@ import Testing
     // MARK: - Replicas
 
     @Test func `a replica whose rows can differ waits for a person`() {
-        #expect(isHeld(next { $0["db2"].facts!.channels[0].filters = ["replicate_ignore_db": "a"] }, "db2"))
+        #expect(next { $0["db2"].facts!.channels[0].filters = ["replicate_ignore_db": "a"] } == .change(.filtered("db2")))
         let skipping = next { view in
             // It lacks the transaction 10, and applies the next one.
             for (second, executed, log) in [(0, "db1:1-9", "db1:1-10"), (5, "db1:1-9:11", "db1:1-11")] {
@@ -224,7 +224,7 @@ import Testing
         let action = next(Self.close) { view in
             view["db1"].facts = nil
             switch reason {
-            case "filter": view["db2"].facts!.channels[0].filters = ["replicate_ignore_db": "a"]
+            case "filter": view.settings.rows.recordFilter(at: ServerSamples.uuid("db2"))
             case "delay": view["db2"].facts!.channels[0].delaySeconds = 3600
             case "lock": view["db2"].facts!.isLocked = true
             case "skipped errors": view["db2"].facts!.variables["slave_skip_errors"] = "1062"

@@ -16,7 +16,8 @@ import Testing
 ///
 ///     db2 has db1:1-8, is read-only      events at a server; see `Scenario.change(_:by:)`
 ///     log db1:1-11                       the cluster's transactions
-///     operator forces db2                also: switches to db2, names db2, removes db2, rejoins db2, allows the reset of db2
+///     operator forces db2                also: switches to db2, names db2, removes db2, rejoins db2, accepts db2, allows the reset of db2
+///     level 8                            the cluster's feature level
 ///     after 4 s                          the age of the current step
 ///     -> db2: end replication (stop replication at the chosen server)
 struct ScenarioTests {
@@ -58,6 +59,12 @@ private struct Scenario {
         case "operator rejoins":
             guard let server = settings.failover[last] else { return false }
             return settings.setStanding(.fenced, of: last, surplus: server.surplus, reason: server.reason)
+        case "operator accepts":
+            guard let server = settings.failover[last] else { return false }
+            let shown = settings.failover.rows[server.serverUUID].findings
+            return (try? settings.acceptRows(of: server, shown: shown, hasFilter: FailoverDecision(view).mayHaveFilter(last))) != nil
+        case "level": view.storesRows = last != "8"
+        case _ where words[0] == "switchover": view.switchoverAge = Double(words[2])
         case "operator removes": return settings.unregister(last)
         case "proxies are": view.waitsForProxies = last != "drained"
         case _ where words[0] == "after": view.stepAge = Double(words[1]) ?? 0
@@ -75,6 +82,23 @@ private struct Scenario {
         case "is silent":
             view[name].facts = nil
             return true
+        case "awaits its poll":
+            view[name].response = .outdated
+            return true
+        case "differs":
+            let table = TableName(database: "shop", table: "orders")
+            settings.failover.rows[facts.serverUUID].differences = [RowRecord.Difference(table: table, summary: "3 rows are missing")]
+        case "is compared": settings.failover.rows[facts.serverUUID].comparedAt = 1
+        case "has priority \(last)":
+            guard var server = settings.failover[name], let priority = UInt64(last) else { return false }
+            server.priority = priority
+            settings.register(server, at: 1)
+        case "has a filter", "has no filter":
+            facts.channels[0].filters = predicate == "has a filter" ? ["replicate_ignore_db": "shop"] : [:]
+            facts.checkRequirements()
+        case "ignores errors", "ignores no errors":
+            facts.variables["replica_exec_mode"] = predicate == "ignores errors" ? "IDEMPOTENT" : "STRICT"
+            facts.checkRequirements()
         case "has restarted":
             (facts.isReadOnly, facts.waitsForACK, facts.isOffline, facts.channels) = (true, false, false, [ReplicationChannel()])
         case "is offline", "is online": facts.isOffline = last == "offline"

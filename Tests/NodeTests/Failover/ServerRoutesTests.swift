@@ -16,12 +16,13 @@ import Testing
         #expect(try await fixture.change(.delete, "/v1/servers", #"{"name":"db3"}"#).status == 200)
         #expect(try await fixture.change(.delete, "/v1/servers/db1").failure == "409 is_primary: 'db1' is the primary")
         #expect(try await fixture.ask(.post, "/v1/servers/db1/rejoin").status == 200)
+        #expect(try await fixture.change(.post, "/v1/servers/db2/rejoin", #"{"row_findings":["a"]}"#).status == 200)
         let trim = try await fixture.change(.post, "/v1/servers/db1/trim", #"{"gtid_set":"a:5","earlier_gtid_set":"a:1-4"}"#)
         #expect(trim.text == "{\"answered_at\":null,\"gtid_set\":\"a:5\"}\n")
         #expect(
             fixture.changed == [
                 "add db2 at mysql://k@db2 with p, 0", "add db2 at mysql://k@db2 with the old password, 100", "remove db2", "remove db3",
-                "rejoin db1", "trim db1 to a:5 after a:1-4",
+                "rejoin db1", "rejoin db2 with a", "trim db1 to a:5 after a:1-4",
             ])
     }
 

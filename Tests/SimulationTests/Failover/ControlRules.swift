@@ -84,7 +84,7 @@ struct ControlRules {
         let decision = FailoverDecision(view)
         let better = decision.candidates(besides: decision.failedCandidates).first {
             settings[$0]?.zone == zone && view[$0].facts?.executed == view.log && view[$0].facts?.hasLock == false
-                && decision.twin(of: $0) == nil && !view[$0].refusesLogin
+                && decision.twin(of: $0) == nil && !view[$0].refusesLogin && !decision.differs($0)
         }
         return better.map { "\(name) is chosen, although \($0) is in the zone \(zone)" }
     }
@@ -117,6 +117,12 @@ extension FailoverSabotage {
                 settings.register(server, at: 0)
             }
         case .ignoresLeaving: for server in settings.failover.servers { _ = settings.setLeaving(false, of: server.name) }
+        case .ignoresDifferences: for server in settings.failover.servers { settings.failover.rows[server.serverUUID].differences = [] }
+        case .excludesDiffering:
+            for var server in settings.failover.servers where settings.failover.rows[server.serverUUID].differs {
+                server.priority = 0
+                settings.register(server, at: 0)
+            }
         case .crossesZones: settings.failover.policy.crossesZones = true
         case .ignoresHourlyLimit: settings.failover.policy.maxPerHour = 60
         default: break

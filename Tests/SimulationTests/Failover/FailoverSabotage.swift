@@ -92,6 +92,12 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case skipsReset
     /// A server that has transactions which were rolled back elsewhere is taken to have the empty ones.
     case trustsCoveredGTIDs
+    /// The mark of a replication filter ends with the filter.
+    case forgetsFilter
+    /// A server whose rows differ ranks like any other.
+    case ignoresDifferences
+    /// A server whose rows differ is never promoted.
+    case excludesDiffering
 
     var needsBypass: Bool {
         [

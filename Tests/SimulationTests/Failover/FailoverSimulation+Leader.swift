@@ -108,6 +108,7 @@ extension FailoverSimulation {
             drainSeconds: isDraining ? seconds(since: lastArrival) : nil, automaticChanges: automaticChanges,
             isOpened: openedEpoch == epoch, view: view)
         if let violation = rules.violation(in: action) { fail(violation) }
+        checkRows(action, view)
         switch action {
         case .idle, .wait: return
         case .change(let change):

@@ -167,10 +167,12 @@ extension FailoverSimulation {
             server.restoreRows()
             commit(by: "ann") { $0.changeDurability(of: server.name, from: .suspect, to: server.facts.durability ?? .synced) }
         }
-        for server in servers where settings.failover[server.name]?.standing == .held && !server.isLost {
+        for server in servers where !server.isLost {
+            guard settings.failover[server.name]?.standing == .held || settings.failover.rows["\(server.uuid)"].hadFilter else { continue }
             note("\(server.name) gets a copy")
             if bypassedReplicas.remove(server.name) != nil { isBypassOverruled = true }
             server.clone(log)
+            settings.failover.rows.forget("\(server.uuid)")
             settings.recordCheck(of: settings.failover[server.name]?.unchecked ?? GTIDSet(), at: server.name)
             _ = settings.setStanding(.fenced, of: server.name, surplus: settings.failover[server.name]?.surplus ?? GTIDSet())
         }

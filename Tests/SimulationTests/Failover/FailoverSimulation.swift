@@ -94,6 +94,8 @@ final class FailoverSimulation {
     let losesServers: Bool
     /// Whether a replica can get transactions of a primary that the log never gets.
     let hasLeaks: Bool
+    /// Whether the comparison of rows has results, and filters are removed.
+    let comparesRows: Bool
 
     var proxy = ClusterKnowledge(endpoints: ["n1"], rules: .init(maxLagSeconds: 5, zone: nil), saved: nil)
     /// When the proxy last led to the right server, or there was none.
@@ -133,6 +135,7 @@ final class FailoverSimulation {
         hasMishaps = sabotage == nil && seed % 4 >= 2
         losesServers = sabotage.map { $0 == .skipsReset } ?? (seed % 5 < 2)
         hasLeaks = sabotage.map { $0 == .trustsCoveredGTIDs } ?? (seed % 6 == 5)
+        comparesRows = sabotage.map([.forgetsFilter, .ignoresDifferences, .excludesDiffering].contains) ?? (seed % 9 == 5)
         acceptedLoss = try! GTIDSet(parsing: sabotage == nil && seed % 7 < 2 ? "ffffffff-ffff-ffff-ffff-ffffffffffff:1-3" : "")
         random = SeededGenerator(seed: seed)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SimulatedServer.init)
@@ -144,7 +147,7 @@ final class FailoverSimulation {
             server.isReplicating = server.number > 0
             (lastSign[server.name], server.savesStart) = (0, hasBypasses || hasMishaps)
         }
-        servers[1].hasFilter = chance(10)
+        servers[1].hasFilter = chance(comparesRows ? 30 : 10)
         // A gap needs this and much more, so its mutant always has it.
         if servers.count == 3, chance(20) || sabotage == .ignoresGaps { servers[2].serverID = servers[0].serverID }
         // By chance, few runs have a switchover to a server with a backup.
@@ -152,7 +155,7 @@ final class FailoverSimulation {
         if chance(20) { wallSecond = 10_000 }
         // Some clusters still have a member of release 0.8.0, perhaps until some time in the run.
         settings.featureLevel = .oldestWritten
-        if chance(50) || hasLeaks {
+        if chance(50) || hasLeaks || comparesRows {
             settings.raiseFeatureLevel(to: .supported)
         } else if chance(50) {
             later(draw(0...Self.duration)) { $0.settings.raiseFeatureLevel(to: .supported) }
@@ -161,6 +164,9 @@ final class FailoverSimulation {
         if hasUnsyncedServer { relax(servers[0]) }
         if sabotage.map({ $0 == .holdsHarmless }) ?? seed.isMultiple(of: 4) { flush() }
         if hasMishaps { beginMishaps() }
+        guard comparesRows else { return }
+        later(0) { $0.compareRows() }
+        later(draw(1_000_000...20_000_000)) { $0.removeFilter(at: $0.servers[1]) }
     }
 
     // MARK: - Running
@@ -245,6 +251,7 @@ final class FailoverSimulation {
             guard settings.failover[server.name]?.standing == .member else {
                 return "\(server.name) is \(settings.failover[server.name].map { "\($0.standing)" } ?? "gone")"
             }
+            guard !settings.failover.rows["\(server.uuid)"].hadFilter else { return "\(server.name) has had a filter" }
             guard server.executed == executed else { return "\(server.name) has \(server.executed), and the log \(executed)" }
             guard server.rows == rows else {
                 let other = server.differences(from: log).map { "\($0.gtid) with row \($0.row.map(String.init) ?? "none")" }

@@ -104,6 +104,8 @@ final class SimulatedServer {
     private var lateWrite: UInt64?
     /// Whether a replication filter leaves out every other row.
     var hasFilter = false
+    /// Whether that filter has left out a row since the last copy.
+    private(set) var hasFilteredRows = false
     /// Transactions with rows that it has left out because of their `server_id`.
     private var skipped = GTIDSet()
     /// Whether it has left out any transaction, and applied a later one. Its answers do not show which ones have rows.
@@ -279,7 +281,7 @@ final class SimulatedServer {
             } else if transaction.row != nil, !skipped.isSubset(of: executed) {
                 hasGap = true
             }
-            if hasFilter, transaction.row?.isMultiple(of: 2) == true { transaction.row = nil }
+            if hasFilter, transaction.row?.isMultiple(of: 2) == true { (transaction.row, hasFilteredRows) = (nil, true) }
             items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
             execute(transaction)
         }
@@ -392,7 +394,7 @@ final class SimulatedServer {
         if isBypassing { restart() }
         (items, rows, executed, hasDDL, hasFilter, reportedAlone) = ([], [], GTIDSet(), false, false, [])
         (serverID, skipped, hasGap, isOutOfOrder) = (number, GTIDSet(), false, false)
-        (bypassed, hasSkipped, lostRows, hasResetGTIDs) = (GTIDSet(), false, [], false)
+        (bypassed, hasSkipped, lostRows, hasResetGTIDs, hasFilteredRows) = (GTIDSet(), false, [], false, false)
         for transaction in log {
             items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
             execute(transaction)

@@ -13,6 +13,7 @@ package struct CloneJob: PlannedJob {
     private var join: ServerJoin
     private var copy: CloneCopy
     private let fromPrimary: Bool
+    private let isForced: Bool
     /// See ``TLSSettings/replicas``.
     private var replicaTLS: LinkTLS?
     /// The server as the plan has found it; nil if its copy was begun before.
@@ -27,11 +28,13 @@ package struct CloneJob: PlannedJob {
     /// - Parameters:
     ///   - logins: one or two users of the server, in the order in which they are tried.
     ///   - fromPrimary: whether no replica may give the copy.
+    ///   - isForced: whether to go on although the primary is marked for its rows.
     /// - Throws: if the server must not be overwritten, or no server can give a copy.
     package init(
-        _ addition: ServerAddition, logins: [CloneCopy.Login], fromPrimary: Bool = false, _ client: AdminClient, dialogue: Dialogue
+        _ addition: ServerAddition, logins: [CloneCopy.Login], fromPrimary: Bool = false, isForced: Bool = false, _ client: AdminClient,
+        dialogue: Dialogue
     ) async throws(ToolError) {
-        self.fromPrimary = fromPrimary
+        (self.fromPrimary, self.isForced) = (fromPrimary, isForced)
         join = ServerJoin(addition: addition, client: client, report: dialogue.report)
         copy = CloneCopy(logins: logins, report: dialogue.report)
         if let new = copy.newIssuer() {
@@ -154,11 +157,21 @@ package struct CloneJob: PlannedJob {
         for recipient: CloneSubject
     ) async throws(ToolError) -> (name: String, login: CloneCopy.Login, tls: LinkTLS, plugins: [ServerPlugin]) {
         let servers = try await client.call(API.servers)
-        guard let donor = CloneSubject.donor(for: name, release: recipient.facts.release, servers, onlyPrimary: fromPrimary),
+        if !isForced, let refusal = recipient.refusalForRows(of: name, servers) { throw refusal }
+        let release = recipient.facts.release
+        guard let donor = CloneSubject.donor(for: name, release: release, servers, onlyPrimary: fromPrimary, isForced: isForced),
             let url = try? MySQLURL(parsing: donor.url)
         else {
+            if !isForced, let primary = servers.servers.first(where: { $0.role == .primary }), let findings = primary.rowFindings {
+                throw ToolError(
+                    .failure,
+                    "no donor for the clone: no replica can be used, and the primary \(primary.name) may lack rows "
+                        + "(\(findings.joined(separator: "; ")))",
+                    hint: CloneSubject.hint(forMarkedPrimary: primary.name), apiCode: .noDonor)
+            }
             let versions = servers.servers.filter { $0.name != name && (!fromPrimary || $0.role != .replica) }.map {
-                "\($0.name) \($0.isSuspect == true ? "is suspect" : $0.version.map { "runs \($0)" } ?? "does not respond")"
+                let doubt = $0.isSuspect == true ? "is suspect" : $0.rowFindings == nil ? nil : "may lack rows"
+                return "\($0.name) \(doubt ?? $0.version.map { "runs \($0)" } ?? "does not respond")"
             }
             if let primary = servers.servers.first(where: { $0.role == .primary && $0.isSuspect == true }) {
                 throw ToolError(

@@ -79,6 +79,22 @@ struct CloneSubject {
         return nil
     }
 
+    /// Why this server is overwritten only with `--force`; nil if that is not needed. While the primary is marked for its rows, a server
+    /// without a mark may have the only copy of the missing rows.
+    func refusalForRows(of name: String, _ servers: ServersAnswer) -> ToolError? {
+        guard let primary = servers.servers.first(where: { $0.name == servers.primary.server }), let findings = primary.rowFindings,
+            !databases.isEmpty, servers.servers.first(where: { $0.serverUUID == facts.serverUUID })?.rowFindings == nil
+        else { return nil }
+        return ToolError(
+            .failure,
+            "cannot clone to \(name): it may have rows that the primary \(primary.name) lacks (\(findings.joined(separator: "; ")))",
+            hint: Self.hint(forMarkedPrimary: primary.name), apiCode: .inUse)
+    }
+
+    static func hint(forMarkedPrimary name: String) -> String {
+        "repair \(name), or switch over to a complete server; to give up these rows, run kingbus-ctl servers rejoin \(name), or add --force"
+    }
+
     /// The transactions that it has committed itself, and that the cluster does not have.
     func errant(_ status: StatusAnswer) -> GTIDSet {
         facts.executed.committed(at: facts.serverUUID).subtracting((try? status.set(status.executedGTIDSet)) ?? GTIDSet())
@@ -124,9 +140,12 @@ struct CloneSubject {
     }
 
     /// The server to copy from: a sound replica, or else the primary; nil if none has a release that fits.
-    static func donor(for name: String, release: ServerVersion, _ servers: ServersAnswer, onlyPrimary: Bool) -> ServerStatus? {
+    /// - Parameter isForced: whether the primary may be the donor although it is marked for its rows.
+    static func donor(for name: String, release: ServerVersion, _ servers: ServersAnswer, onlyPrimary: Bool, isForced: Bool = false)
+        -> ServerStatus?
+    {
         let fitting = servers.servers.filter { server in
-            server.name != name && server.isSuspect != true
+            server.name != name && server.isSuspect != true && (server.rowFindings == nil || isForced && server.role == .primary)
                 && server.version.map { canCopy(between: ServerVersion(parsing: $0), release) } == true
         }
         // A candidate has no filter, no hole and no transactions of its own.

@@ -88,7 +88,9 @@ extension FailoverSettings {
             return [HistoryEvent(.closed, message, subject: name, from: name, to: step.target, cause: step.cause)]
         case (.chosen, .open):
             let message = name == step.former ? "\(name) is the primary again" : "\(name) was promoted to replace \(step.former)"
-            return [HistoryEvent(.promoted, message, subject: name, from: step.former, to: name, cause: step.cause)]
+            let findings = self[name].map { rows[$0.serverUUID].findings } ?? []
+            let caveat = findings.isEmpty ? "" : ", although its rows differ: \(findings.joined(separator: "; "))"
+            return [HistoryEvent(.promoted, message + caveat, subject: name, from: step.former, to: name, cause: step.cause)]
         default: return []
         }
     }
@@ -99,10 +101,15 @@ extension FailoverSettings {
             func add(_ kind: HistoryEvent.Kind, _ text: String) {
                 events.append(HistoryEvent(kind, "\(server.name) \(text)", subject: server.name))
             }
-            guard let last = old[server.name] else {
-                add(.server, "was registered: \(server.summary)")
-                continue
+            if old[server.name] == nil { add(.server, "was registered: \(server.summary)") }
+            let (result, lastResult) = (rows[server.serverUUID], old[server.name].map { old.rows[$0.serverUUID] } ?? RowRecord.Result())
+            if result.hadFilter != lastResult.hadFilter {
+                add(.server, result.hadFilter ? "is marked: \(RowRecord.filterClause)" : "is no longer marked for its replication filter")
             }
+            if result.differs != lastResult.differs {
+                add(.server, result.differs ? "has rows that differ: \(result.findings[0])" : "is no longer marked for rows that differ")
+            }
+            guard let last = old[server.name] else { continue }
             if last.summary != server.summary { add(.server, "was updated: \(server.summary)") }
             if last.serverUUID != server.serverUUID { add(.server, "now has server_uuid \(server.serverUUID)") }
             if last.isLeaving != server.isLeaving {

@@ -73,8 +73,13 @@ struct ChoiceRules: RuleList {
         return isUnfit && (isResponseDue || mayStillRespond) ? .wait(for: name) : nil
     }
 
-    /// The chosen server has crashed, too, or cannot stop its replication.
-    private var chooseAfterFailure: Action? { isUnfit ? others.first.map { .change(.choose($0)) } : nil }
+    /// The chosen server has crashed, too, or cannot stop its replication. If only a task has failed, it is repeated for a while
+    /// before a server whose rows differ is chosen.
+    private var chooseAfterFailure: Action? {
+        guard isUnfit else { return nil }
+        let substitutes = isUsable || record.awaitsResponse ? decision.substitutes(for: name, among: others) : others
+        return substitutes.first.map { .change(.choose($0)) }
+    }
 
     private var promote: Action? {
         guard isUsable, !record.isBackingOff, let server = view.settings[name], let facts else { return nil }

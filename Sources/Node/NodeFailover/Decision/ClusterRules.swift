@@ -1,12 +1,13 @@
 import LogFormat
 import MySQLClient
 
-/// The first list of the ``FailoverDecision``. Its first four rules also apply during maintenance. The others end a maintenance, or limit
+/// The first list of the ``FailoverDecision``. Its first five rules also apply during maintenance. The others end a maintenance, or limit
 /// what Kingbus does during one. If no rule applies, ``StepRules`` decide.
 struct ClusterRules: RuleList {
     static let rules: [Rule<Self>] = [
         Rule("kill the session of an earlier task", \.killEarlierTask),
         Rule("track durability", \.decision.trackDurability),
+        Rule("track what may have cost a server rows", \.decision.trackRows),
         Rule("continue the reset of a binlog", \.decision.continueReset),
         Rule("check for transactions that were rolled back elsewhere", \.decision.checkCovers),
         Rule("end an expired maintenance", \.endMaintenance),
@@ -36,8 +37,8 @@ struct ClusterRules: RuleList {
         return .change(.endMaintenance)
     }
 
-    /// An operator sets a replication filter during maintenance, and removes it before the maintenance ends. The replica then lacks rows,
-    /// and nothing shows that later. So a replica is held even during maintenance; a hold changes nothing at the server.
+    /// A replica skips transactions during maintenance, and an operator removes the cause before the maintenance ends. Nothing shows the
+    /// damage later. So a replica is held even during maintenance; a hold changes nothing at the server.
     private var holdInMaintenance: Action? {
         guard primary != nil else { return nil }
         for server in view.settings.servers where view[server.name].state == .replica {

@@ -26,6 +26,10 @@ extension FailoverDecision {
         case bypasses([BypassRecord])
         /// A server runs with durable or non-durable settings now, or has become suspect.
         case durability(of: String, from: Durability, to: Durability)
+        /// A server has a replication filter, so it may lack rows from now on.
+        case filtered(String)
+        /// A server no longer counts as compared; see ``FailoverDecision/mayDiverge(_:)``.
+        case discardComparison(of: String)
         /// A ``BinlogReset`` begins or has ended.
         case beginReset(of: String, keeping: GTIDSet)
         case endReset(of: String)
@@ -79,6 +83,10 @@ extension FailoverDecision.Change {
         case .events(let events): return settings.recordScheduledEvents(events)
         case .bypasses(let bypasses): settings.record(bypasses: bypasses)
         case .durability(let name, let old, let new): return settings.changeDurability(of: name, from: old, to: new)
+        case .filtered(let name): return settings.recordFilter(at: name)
+        case .discardComparison(let name):
+            guard let server = settings.failover[name] else { return false }
+            settings.failover.rows.discardComparison(of: server.serverUUID)
         case .beginReset(let name, let kept): return settings.beginReset(of: name, keeping: kept)
         case .endReset(let name): return settings.endReset(of: name)
         case .checked(let gtids, let name): settings.recordCheck(of: gtids, at: name)

@@ -76,6 +76,12 @@ extension FailoverDecision {
         // The zone limits only an automatic failover that is under way, and not a server that an operator has named.
         let isAutomatic = view.settings.openPrimary == nil && view.settings.primary?.cause.isAutomatic == true
         if isAutomatic, !isNamed, server.name != namedTarget, let reason = zoneToStayIn(server) { return reason }
+        // A switchover reverts rather than promote a server whose rows differ.
+        if mayRevert, !isNamed, server.name != namedTarget, server.name != view.settings.primary?.former,
+            let reason = reasonInRows(of: server)
+        {
+            return reason
+        }
         guard let channel = facts.channel, !channel.isApplying, !channel.error.isEmpty else { return nil }
         return "its replication has stopped: \(channel.error)"
     }
@@ -91,7 +97,7 @@ extension FailoverDecision {
         // Before a claim, the leader runs none of these checks. They would never end, so they only delay the promotion after it.
         if !view.settings.awaitsClaim, let reason = pendingCheck(of: server, facts) { return reason }
         guard server.keptInReset == nil else { return "its binlog is being reset" }
-        if let obstacle = facts.obstacles.first { return obstacle.problem }
+        if let reason = facts.obstacles.first?.problem ?? view.settings.reasonInFilter(of: server, facts) { return reason }
         // A server whose commits wait for an ACK is a primary already, and only its promotion ends that wait.
         guard facts.areBinlogFiltersKnown || facts.isAwaitingACK else {
             return "its binlog filters could not be checked because its commits are slow"

@@ -50,8 +50,10 @@ extension FailoverDecision {
         view.settings.servers.filter { view[$0.name].state != .primary && zoneToStayIn($0) == nil && reasonNotToChoose($0) == nil }
     }
 
-    /// The shortest catch-up time of the ``replacements``, in seconds; nil if none is known.
-    private var shortestCatchUp: Double? { replacements.compactMap { view[$0.name].progress.catchUp.seconds }.min() }
+    /// The shortest catch-up time of the ``replacements`` that a failover prefers, in seconds; nil if none is known.
+    private var shortestCatchUp: Double? {
+        preferred(among: replacements.map(\.name)).compactMap { view[$0].progress.catchUp.seconds }.min()
+    }
 
     /// Whether a server needs no longer to catch up than the operator has accepted as the target lag.
     package func isWithinTargetLag(_ name: String) -> Bool {
@@ -85,9 +87,14 @@ extension FailoverDecision {
         // A crash is detected before the timeout only if a candidate has caught up.
         let detection = policy.crashMilliseconds.map { min(timeout, max(Double($0) / 1000, shortest)) } ?? timeout
         // A candidate that has caught up replaces a chosen server that has not.
-        let limit = max(shortest, detection + ChoiceRules.timeout)
+        func takeover(by server: RegisteredServer) -> Double {
+            let wait = differs(server.name) && !differs(name) ? Self.differingTimeout : ChoiceRules.timeout
+            let seconds = view[server.name].progress.catchUp.seconds ?? (server.name == name ? own : .infinity)
+            return max(seconds, detection + wait)
+        }
+        let limit = replacements.map(takeover).min() ?? own
         // The margin keeps the result from changing with each poll if two servers are about equally slow.
-        let faster = own > 1.25 * limit ? ordered(replacements.filter { view[$0.name].progress.catchUp.seconds ?? .infinity <= limit }) : []
+        let faster = own > 1.25 * limit ? ordered(replacements.filter { takeover(by: $0) <= limit }) : []
         let next = faster.first ?? name
         // Give no estimate if it could be far off. The leader's measurement is enough if the first choice has no real backlog.
         guard view[next].progress.reliableCatchUpSeconds(isThrottled: measured != nil) != nil || measured != nil && !catchUp.isAtLimit

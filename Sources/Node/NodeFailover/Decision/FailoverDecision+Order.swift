@@ -24,10 +24,12 @@ extension FailoverDecision {
         let refusal = reasonForNoClients(at: server.name)
         let block = blockOfApplier(at: server.name)
         let risks = facts.findings(for: .primary, .warning)
+        let isUncompared = view.settings.rows.policy.isOn && view.settings.rows[server.serverUUID].comparedAt == nil
         let missing = view.required.subtracting(facts.executed)
         return [
             .rule(isWorse: server.name != view.settings.primary?.target, "it is the requested target", "it was not requested"),
             .rule(isWorse: !facts.executed.isSubset(of: view.log), "it has no errant transactions", "it has errant transactions"),
+            .rule(isWorse: differs(server.name), "its rows are not known to differ", "its rows differ"),
             // Writers would wait for a lagging server, perhaps for hours.
             .rule(isWorse: !isNear(server.name), "it can catch up within seconds", "it lags by more than \(Self.nearSeconds) s"),
             // Promoting a server that refuses clients would not end the outage.
@@ -46,6 +48,7 @@ extension FailoverDecision {
             .rule(isWorse: !risks.isEmpty, "its settings put no commits at risk", "its settings put commits at risk (\(risks.problems))"),
             // An operator keeps clients away from this replica, and a promotion would switch offline_mode off.
             .rule(isWorse: facts.isOffline && server.standing == .member, "it has offline_mode=OFF", "it has offline_mode=ON"),
+            .rule(isWorse: isUncompared, "its rows were compared", "its rows have not been compared yet"),
             Criterion(value: missing.count, better: "it has the most transactions", worse: "it has fewer transactions"),
         ]
     }

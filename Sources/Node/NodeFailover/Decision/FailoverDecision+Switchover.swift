@@ -12,7 +12,7 @@ extension FailoverDecision {
 
     /// Why a switchover must not promote a server, as a clause; nil if it may. The command, its dry run and the leader all use this check.
     package func reasonNotToSwitch(to server: RegisteredServer) -> String? {
-        if let reason = reasonNotToChoose(server) ?? obstacleToPromotion(server.name) { return reason }
+        if let reason = reasonNotToChoose(server) ?? obstacleToPromotion(server.name) ?? reasonInRows(of: server) { return reason }
         guard let facts = changeable(server.name) else { return nil }
         // The server would never get the missing transactions, and writers would wait for it.
         if let channel = facts.channel, !channel.isReceiving {
@@ -30,6 +30,14 @@ extension FailoverDecision {
     func abortSwitchover(at name: String, _ old: ObservedServer) -> Action {
         // A primary that has restarted meanwhile may have lost transactions. `PrimaryRules` check that before they make it writable.
         old.isReadOnly && !old.isYetToBeMadeWritable ? .perform(.makeWritable, on: name) : .change(.abortSwitchover)
+    }
+
+    /// Whether a switchover has stopped acknowledging the primary, and could still make it the primary again.
+    var mayRevert: Bool {
+        guard view.settings.openPrimary == nil, view.switchoverAge ?? .infinity < Self.revertTimeout,
+            let former = view.settings.primary.flatMap({ view.settings[$0.former] }), former.priority > 0, !view.isLeftAlone(former.name)
+        else { return false }
+        return observed(former.name) != nil || view[former.name].awaitsResponse
     }
 
     /// The former primary, while a switchover should revert to it because the promotion takes too long. Otherwise nil.

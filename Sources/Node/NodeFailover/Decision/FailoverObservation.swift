@@ -52,6 +52,7 @@ extension FailoverDecision.View {
     init(_ seen: FailoverObservation) {
         self.init(settings: seen.settings.failover, log: seen.log, required: seen.required)
         purged = seen.purged
+        storesRows = seen.settings.featureLevel >= .nine
         address = seen.address
         now = seen.now
         isReadingBinlog = seen.dump.isReading

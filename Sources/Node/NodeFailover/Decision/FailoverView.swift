@@ -18,6 +18,9 @@ extension FailoverDecision {
         /// The ids of the bypasses that a leader has recorded.
         var recordedBypasses: Set<UInt64> = []
 
+        /// Whether the cluster's feature level allows the ``RowRecord``.
+        var storesRows = true
+
         var servers: [String: ServerRecord] = [:]
         /// The address at which replicas connect to this node.
         var address: HostPort?

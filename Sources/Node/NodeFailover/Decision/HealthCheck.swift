@@ -37,9 +37,9 @@ package struct HealthCheck: Sendable {
         guard settings.openPrimary?.name != name else { return "it is the primary" }
         guard settings.maintenance(of: name, at: now) == nil else { return "it is in maintenance" }
         if let reason = server.reasonToSuspect(response?.facts) ?? settings.reasonToCompare(server) { return reason }
-        // A former primary or a held server may have rows that no other server has. The exception is a held replica with a replication
-        // filter, because its clients may rely on that filter.
-        guard server.standing == .member || server.standing == .held && response?.facts.filters.isEmpty == false else {
+        if let reason = settings.reasonInFilter(of: server, response?.facts) { return reason }
+        // A former primary or a held server may have rows that no other server has.
+        guard server.standing == .member else {
             return server.standing == .held
                 ? "it is held until an operator acts" : "it is a former primary and has not rejoined as a replica yet"
         }

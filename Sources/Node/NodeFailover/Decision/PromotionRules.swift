@@ -34,10 +34,12 @@ struct PromotionRules: ServerRuleList {
     private var mayKillSessions: Bool { !decision.isPromotedByHand(name) && !canRevert && !record.justRanOptionalTask }
 
     /// The other candidates that are worth changing to. A server that the application could not use, for example at `max_connections`,
-    /// would not end the outage. Such a server counts only if the chosen server is unusable, too, or lags far behind.
+    /// would not end the outage. Such a server counts only if the chosen server is unusable, too, or lags far behind. A server whose rows
+    /// differ counts only after ``FailoverDecision/differingTimeout``.
     private var alternatives: [String] {
-        guard decision.reasonForNoClients(at: name) == nil, decision.isNear(name) else { return others }
-        return others.filter { decision.reasonForNoClients(at: $0) == nil }
+        let substitutes = decision.substitutes(for: name, among: others)
+        guard decision.reasonForNoClients(at: name) == nil, decision.isNear(name) else { return substitutes }
+        return substitutes.filter { decision.reasonForNoClients(at: $0) == nil }
     }
 
     /// The primary fails during the nightly backup of its replica, and another replica can take over at once.

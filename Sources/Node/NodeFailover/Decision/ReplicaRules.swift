@@ -55,10 +55,11 @@ struct ReplicaRules: ServerRuleList {
         return gap.isEmpty ? nil : holdForReclone("it has a GTID gap (it skipped transactions and applied later ones): \(gap.brief)")
     }
 
-    /// With a replication filter, the replica gets all GTIDs, but not all rows. It must never become the primary.
+    /// With a replication filter, the replica gets all GTIDs, but not all rows. It must never become the primary. While a member of
+    /// release 0.8.0 keeps the log from storing the mark of ``FailoverDecision/trackRows``, a hold takes its place.
     private var holdForFilter: Action? {
-        guard server.priority > 0, case let filters = facts.filters, !filters.isEmpty else { return nil }
-        return decision.hold(server, facts, "it may have filtered out changes because \(filters.problems). \(filters.hint(at: name))")
+        guard !view.storesRows, server.priority > 0, case let filters = facts.filters, !filters.isEmpty else { return nil }
+        return decision.hold(server, facts, RegisteredServer.filterHoldPrefix + "\(filters.problems). \(filters.hint(at: name))")
     }
 
     /// The replica has errant transactions, and a task examines them in its binlog. If they change no data, the primary covers them with

@@ -63,7 +63,7 @@ struct StepRules: RuleList {
     private var replaceCrashed: Action? {
         guard primary.step == .open, facts == nil, !view.isPrimaryOverdue else { return nil }
         guard view.isPrimaryRefusing, view.isDumpBroken, view.settings.policy.crashMilliseconds != nil else { return nil }
-        guard decision.automaticCandidates.contains(where: decision.hasCaughtUp) else { return nil }
+        guard decision.preferred(among: decision.automaticCandidates).contains(where: decision.hasCaughtUp) else { return nil }
         return decision.replacePrimary(because: .silence, hasCrashed: true)
     }
 
@@ -117,7 +117,16 @@ struct StepRules: RuleList {
     private var choose: Action? {
         guard primary.step == .closed else { return nil }
         let best = decision.candidates(besides: decision.failedCandidates).first ?? decision.candidates(besides: []).first
-        return best.map { .change(.choose($0)) }
+        return best.map { waitForCompleteServer(insteadOf: $0) ?? .change(.choose($0)) }
+    }
+
+    /// The best candidate's rows differ, and another server is no candidate only because its poll is due, as after a leader change.
+    private func waitForCompleteServer(insteadOf best: String) -> Action? {
+        guard decision.differs(best), best != primary.target, view.stepAge < ChoiceRules.timeout else { return nil }
+        let due = view.settings.servers.first { server in
+            server.standing == .member && server.priority > 0 && view[server.name].awaitsResponse && !decision.differs(server.name)
+        }
+        return due.map { .wait(for: $0.name) }
     }
 
     private var prepare: Action? { primary.step == .chosen ? ChoiceRules(decision, primary).action : nil }

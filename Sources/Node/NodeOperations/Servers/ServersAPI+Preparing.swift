@@ -314,7 +314,7 @@ extension ServersAPI: HandoverBackend {
         if (try? change(&trial)) == nil || trial != committed.snapshot.state.settings { try await proposer.change(change) }
     }
 
-    /// Registers a copy in one entry with the removal of its predecessor, whose standing ends with that.
+    /// Registers a copy in one entry with the removal of its predecessor, whose standing and marks end with that.
     private func replace(with server: RegisteredServer, keepsMaintenance: Bool = false) async throws(AdminError) {
         try await proposer.change { settings in
             let maintenance = settings.failover.maintenance(of: server.name, at: UnixTime.now.seconds)
@@ -322,6 +322,7 @@ extension ServersAPI: HandoverBackend {
                 throw AdminError.isPrimary(server.name)
             }
             settings.register(server, at: UnixTime.now.seconds)
+            settings.failover.rows.forget(server.serverUUID)
             _ = settings.recordComparison(of: server.name)
             if keepsMaintenance, let maintenance { settings.failover.begin(maintenance) }
         }

@@ -68,9 +68,14 @@ struct ServersAPI: ServersBackend {
         let facts = found?.facts
         admission.identify(facts)
         if let found { admission.record(found.issuer) }
+        let hasFilter = facts?.filters.isEmpty == false
         try await proposer.change { [admission, sealer] settings in
             try admission.checkPlace(settings, serverUUID: admission.server.serverUUID)
             try sealer.register(admission.server, in: &settings, at: UnixTime.now.seconds)
+            // The filter may be gone by the leader's first poll.
+            if hasFilter, admission.known == nil, settings.failover.servers.count > 1, settings.featureLevel >= .nine {
+                settings.failover.rows.recordFilter(at: admission.server.serverUUID)
+            }
         }
         logger.notice(
             "a MySQL server was registered", metadata: ["name": "\(admission.server.name)", "address": "\(admission.server.address)"])
@@ -130,8 +135,13 @@ struct ServersAPI: ServersBackend {
         return serversAnswer()
     }
 
-    func rejoinServer(_ name: String) async throws(AdminError) -> ServersAnswer {
+    func rejoinServer(_ name: String, _ acceptance: ServerAcceptance) async throws(AdminError) -> ServersAnswer {
         guard let server = committed.snapshot.state.settings.failover[name] else { throw .unknownServer(name) }
+        // Nothing is rolled back then, so the server may be writable.
+        if let shown = acceptance.rowFindings, server.standing != .held, server.durability != .suspect {
+            try await acceptRows(of: server, shown: shown)
+            return serversAnswer()
+        }
         // Its clients could commit more before the rollback than the operator has agreed to discard.
         if [.member, .held].contains(server.standing), committed.snapshot.state.settings.failover.primary?.server != name {
             await failover.awaitNewResponse(of: name)
@@ -158,6 +168,7 @@ struct ServersAPI: ServersBackend {
             }
             if let reason = registered.restoredBeforeRollback(facts) { throw .notUndoable(server, reason) }
         }
+        if let shown = acceptance.rowFindings { try await acceptRows(of: server, shown: shown) }
         if server.durability == .suspect { try await accept(suspect: server) }
         if server.standing == .held {
             try await proposer.commitStep(of: failover) { settings in

@@ -47,7 +47,7 @@ extension ServerOverview {
         guard let primary = settings.openPrimary, !view.isPrimaryUnreachable else { return false }
         return settings.servers.contains { other in
             other.name != server.name && other.standing == .member && !other.mayLackRows(view[other.name].facts)
-                && (other.name == primary.name || view[other.name].facts != nil)
+                && !settings.rows[other.serverUUID].isMarked && (other.name == primary.name || view[other.name].facts != nil)
         }
     }
 

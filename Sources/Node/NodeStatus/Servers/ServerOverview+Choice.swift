@@ -87,6 +87,9 @@ extension ServerOverview {
         let lossRisk = settings.openPrimary != nil && (isForced || view.isPrimaryUnreachable) ? view.lossRisk : nil
         var warnings = lossRisk.map { ["commits that the primary confirmed to clients can be lost: \($0)"] } ?? []
         if let next, settings[next].map(decision.needsReset) == true { warnings.append("the binlog files of \(next) would be deleted") }
+        if let server = next.flatMap({ settings[$0] }), let reason = decision.reasonInRows(of: server) {
+            warnings.append("\(server.name) would be promoted although \(reason)")
+        }
         if let next, !isForced, decision.mustCatchUp(next) {
             warnings.append("\(next) would first have to catch up, and flow control may throttle writes until then")
         }

@@ -78,6 +78,7 @@ package struct ServerOverview: Sendable {
         status.issuer = server.issuer?.text
         status.replicationTLS = isPrimary(server) ? nil : facts?.channel?.tls.link.description
         status.isSuspect = server.mayLackRows(facts) ? true : nil
+        if case let result = settings.rows[server.serverUUID], result.isMarked { status.rowFindings = result.findings }
         status.isChosen = isChosen(server) ? true : nil
         status.isCandidate = isCandidate
         status.choice = isPrimary(server) ? nil : listedReason(for: server)

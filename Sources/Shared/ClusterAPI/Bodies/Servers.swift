@@ -112,6 +112,8 @@ package struct ServerStatus: APIObject {
     package var replicationTLS: String?
     @Field("True if the server may be missing rows after a crash with non-durable settings. Otherwise absent.", key: "suspect", .occasional)
     package var isSuspect: Bool?
+    @Field("Why the server is known or likely to lack rows. Absent if it is not marked for its rows.", .occasional)
+    package var rowFindings: [String]?
     @Field("True for the server that is being promoted, until it is writable. Otherwise absent.", key: "chosen", .occasional)
     package var isChosen: Bool?
     @Field(
@@ -178,6 +180,16 @@ package struct ServerRemoval: RequestParameters {
     package init() {}
 
     package init(name: String) { self.name = name }
+}
+
+/// The body of `POST /v1/servers/{name}/rejoin`, which may be left out.
+package struct ServerAcceptance: RequestParameters {
+    @Field("The server's row_findings that are accepted. The request is refused if it has others. If omitted, the server keeps them.")
+    package var rowFindings: [String]?
+
+    package init() {}
+
+    package init(rowFindings: [String]?) { self.rowFindings = rowFindings }
 }
 
 /// The body of `POST /v1/servers/{name}/trim`: the transactions in the binary log of a former primary that has crashed and is not started yet.

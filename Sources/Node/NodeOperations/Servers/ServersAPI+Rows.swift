@@ -1,0 +1,37 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import NodeAdmin
+import NodeFailover
+
+/// Lets an operator accept a server that is marked because its rows differ, or because it has had a replication filter.
+extension ServersAPI {
+    /// - Parameter shown: the findings that the operator has confirmed.
+    func acceptRows(of server: RegisteredServer, shown: [String]) async throws(AdminError) {
+        await failover.awaitNewResponse(of: server.name)
+        let hasFilter = FailoverDecision(failover.view()).mayHaveFilter(server.name)
+        try await proposer.change { settings in
+            do throws(ClusterSettings.AcceptanceError) { try settings.acceptRows(of: server, shown: shown, hasFilter: hasFilter) } catch {
+                throw AdminError(error, at: server)
+            }
+        }
+    }
+}
+
+extension AdminError {
+    fileprivate init(_ error: ClusterSettings.AcceptanceError, at server: RegisteredServer) {
+        switch error {
+        case .unseen(let finding):
+            self.init(
+                .conflict, code: .versionMismatch, message: "\(server.name) was not accepted, because there is a new finding: \(finding)",
+                hint: "Run kingbus-ctl servers rejoin \(server.name) again to see all findings.")
+        case .tooManyTables:
+            self.init(
+                .conflict, code: .changesData,
+                message: "\(server.name) was not accepted, because more than \(RowRecord.maxAccepted) of its tables differ",
+                hint: "Re-clone it with kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --clone. "
+                    + "If the tables differ on purpose, list them under skip of compare-rows in the cluster configuration file.")
+        }
+    }
+}
