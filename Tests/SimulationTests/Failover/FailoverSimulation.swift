@@ -135,7 +135,7 @@ final class FailoverSimulation {
         hasMishaps = sabotage == nil && seed % 4 >= 2
         losesServers = sabotage.map { $0 == .skipsReset } ?? (seed % 5 < 2)
         hasLeaks = sabotage.map { $0 == .trustsCoveredGTIDs } ?? (seed % 6 == 5)
-        comparesRows = sabotage.map([.forgetsFilter, .ignoresDifferences, .excludesDiffering].contains) ?? (seed % 9 == 5)
+        comparesRows = sabotage.map { $0 == .forgetsFilter || $0 == .ignoresDifferences || $0 == .excludesDiffering } ?? (seed % 9 == 5)
         acceptedLoss = try! GTIDSet(parsing: sabotage == nil && seed % 7 < 2 ? "ffffffff-ffff-ffff-ffff-ffffffffffff:1-3" : "")
         random = SeededGenerator(seed: seed)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SimulatedServer.init)
