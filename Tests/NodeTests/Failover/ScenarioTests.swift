@@ -96,9 +96,6 @@ private struct Scenario {
         case "has a filter", "has no filter":
             facts.channels[0].filters = predicate == "has a filter" ? ["replicate_ignore_db": "shop"] : [:]
             facts.checkRequirements()
-        case "ignores errors", "ignores no errors":
-            facts.variables["replica_exec_mode"] = predicate == "ignores errors" ? "IDEMPOTENT" : "STRICT"
-            facts.checkRequirements()
         case "has restarted":
             (facts.isReadOnly, facts.waitsForACK, facts.isOffline, facts.channels) = (true, false, false, [ReplicationChannel()])
         case "is offline", "is online": facts.isOffline = last == "offline"

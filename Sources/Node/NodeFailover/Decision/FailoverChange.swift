@@ -28,7 +28,7 @@ extension FailoverDecision {
         case durability(of: String, from: Durability, to: Durability)
         /// A server has a replication filter, so it may lack rows from now on.
         case filtered(String)
-        /// A server no longer counts as compared; see ``FailoverDecision/mayDiverge(_:)``.
+        /// A server no longer counts as compared, because its rows may have changed since.
         case discardComparison(of: String)
         /// A ``BinlogReset`` begins or has ended.
         case beginReset(of: String, keeping: GTIDSet)

@@ -28,14 +28,6 @@ extension FailoverDecision {
         return result.differs ? "its rows differ from the primary's (\(result.findings[0]))" : nil
     }
 
-    /// Whether a server's rows may change in ways that no log shows, so that comparing them proves nothing for later. The comparison must
-    /// leave such a server out.
-    package func mayDiverge(_ server: RegisteredServer) -> Bool {
-        guard view[server.name].state != .primary else { return false }
-        guard server.standing != .held, server.durability != .suspect else { return true }
-        return observed(server.name).map { !$0.filters.isEmpty || $0.ignoresApplierErrors } ?? false
-    }
-
     /// Whether a server has a replication filter now, or does not respond.
     package func mayHaveFilter(_ name: String) -> Bool { observed(name)?.filters.isEmpty != true }
 
@@ -48,8 +40,9 @@ extension FailoverDecision {
             if server.isHeldForFilter || !rows[server.serverUUID].hadFilter && appliesFilter(server) {
                 return .change(.filtered(server.name))
             }
-            // Writers must not wait for this entry.
-            if view.settings.primary?.step == .open, rows.hasComparison(of: server.serverUUID), mayDiverge(server) {
+            // A held server may have diverged since it was compared. Writers must not wait for this entry.
+            let mayHaveDiverged = server.standing == .held || appliesFilter(server)
+            if mayHaveDiverged, view.settings.primary?.step == .open, rows.hasComparison(of: server.serverUUID) {
                 return .change(.discardComparison(of: server.name))
             }
         }

@@ -188,7 +188,11 @@ struct ServersAPI: ServersBackend {
                 .conflict, code: .serverRefuses, message: "\(server.name) remains suspect: \(error)",
                 hint: "Try again once this error is resolved, or re-clone the server with kingbus-ctl servers add --clone.")
         }
-        try await proposer.commitStep(of: failover) { $0.changeDurability(of: server.name, from: .suspect, to: durability) }
+        try await proposer.commitStep(of: failover) { settings in
+            // The next pass shows what the replica has lost.
+            if settings.failover.openPrimary?.name != server.name { settings.failover.rows.discardComparison(of: server.serverUUID) }
+            return settings.changeDurability(of: server.name, from: .suspect, to: durability)
+        }
     }
 
     // MARK: - A former primary before its start
