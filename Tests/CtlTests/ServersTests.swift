@@ -42,6 +42,13 @@ import Testing
         #expect(empty.text.hasPrefix("no MySQL server is registered\n"))
     }
 
+    @Test func `the rows are the last column, so that the others keep their places`() {
+        var answer = answer(.open, "db1", epoch: 1)
+        (answer.servers[1].zone, answer.servers[1].rows) = ("east", ServerRows(state: .notCompared))
+        let lines = answer.text.split(separator: "\n")
+        #expect(lines[0].hasSuffix("REACHED BY  ZONE  ROWS") && lines[2].hasSuffix("east  not compared"))
+    }
+
     @Test(arguments: [true, false], [true, false])
     func `a forced failover asks only on a terminal, and not with --yes`(hasTerminal: Bool, yes: Bool) async throws {
         let options: [String] = yes ? ["--yes"] : []

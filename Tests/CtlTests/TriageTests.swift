@@ -66,6 +66,12 @@ import Testing
                 """), "\(text)")
     }
 
+    @Test(arguments: [true, false]) func `only a filter explains why no server can be promoted`(hadFilter: Bool) {
+        var status = status("server_rows:db2 no_candidate:cluster")
+        status.alerts[0].variant = hadFilter ? AlertAnswer.Variant.filter.rawValue : nil
+        #expect(text(status).contains("consequences: [no_candidate]") == hadFilter)
+    }
+
     @Test func `top begins with the cause and the way out, and promises no failover without a leader`() {
         let view = TopView(
             status: withoutMajority, servers: servers(),

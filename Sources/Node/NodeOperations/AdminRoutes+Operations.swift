@@ -6,6 +6,7 @@ import NodeBase
 import NodeConsensus
 import NodeFailover
 import NodePeers
+import NodeRows
 import NodeServing
 import NodeStatus
 import NodeUpstream
@@ -15,7 +16,7 @@ extension AdminRoutes {
     package static func make(
         status: StatusAPI, metrics: MetricsAPI, probes: ProbesAPI, log: Log, sealer: Sealer, consensus: Consensus, peers: Peers,
         upstream: Upstream, failover: Failover, mysql: MySQLService, archiveOpener: ArchiveOpener, archiver: Archiver,
-        observer: ClusterObserver, proposer: SettingsProposer, purger: Purger, logger: Logger
+        observer: ClusterObserver, proposer: SettingsProposer, purger: Purger, comparison: RowComparison, logger: Logger
     ) -> AdminRoutes {
         let (identity, committed) = (log.recovered.identity, consensus.committed)
         let logAPI = LogAPI(log: log, consensus: consensus, mysql: mysql, archiveOpener: archiveOpener)
@@ -48,6 +49,7 @@ extension AdminRoutes {
             probes: probes, cluster: NameAPI(committed: committed, proposer: proposer), handover: servers,
             routing: RoutingAPI(consensus: consensus, failover: failover, observer: observer, sealer: sealer),
             access: AccessAPI(
-                sealer: sealer, committed: committed, upstream: upstream, failover: failover, observer: observer, proposer: proposer))
+                sealer: sealer, committed: committed, upstream: upstream, failover: failover, observer: observer, proposer: proposer),
+            rows: RowsAPI(committed: committed, comparison: comparison, observer: observer, proposer: proposer))
     }
 }

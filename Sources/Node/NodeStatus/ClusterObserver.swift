@@ -11,6 +11,7 @@ import NodeConsensus
 import NodeFailover
 import NodePeers
 import NodeResources
+import NodeRows
 import NodeServing
 import NodeUpstream
 
@@ -30,6 +31,7 @@ package struct ClusterObserver: Sendable {
     private let peers: Peers
     private let upstream: Upstream
     private let failover: Failover
+    private let comparison: RowComparison
     private let mysql: MySQLService
     private let diskGuard: DiskGuard
     private let limits: ReachedLimits
@@ -60,7 +62,8 @@ package struct ClusterObserver: Sendable {
     /// `priority` is `--leader-priority`, and `zone` is `--zone`.
     package init(
         identity: MemberIdentity, priority: Int, zone: String?, addresses: Addresses, reports: ClusterReports, log: Log, sealer: Sealer,
-        consensus: Consensus, peers: Peers, upstream: Upstream, failover: Failover, mysql: MySQLService, diskGuard: DiskGuard,
+        consensus: Consensus, peers: Peers, upstream: Upstream, failover: Failover, comparison: RowComparison, mysql: MySQLService,
+        diskGuard: DiskGuard,
         limits: ReachedLimits, repairStatus: @escaping @Sendable () -> RepairStatus, isRemoved: @escaping @Sendable () -> Bool
     ) {
         self.identity = identity
@@ -74,6 +77,7 @@ package struct ClusterObserver: Sendable {
         self.peers = peers
         self.upstream = upstream
         self.failover = failover
+        self.comparison = comparison
         self.mysql = mysql
         self.diskGuard = diskGuard
         self.limits = limits
@@ -116,7 +120,7 @@ package struct ClusterObserver: Sendable {
         for index in answer.servers.indices {
             var server = answer.servers[index]
             (server.problems, server.problemCodes, server.choice, server.isCandidate) = ([], [], nil, false)
-            (server.missingGTIDSet, server.surplusGTIDSet) = (nil, nil)
+            (server.missingGTIDSet, server.surplusGTIDSet, server.rows) = (nil, nil, nil)
             answer.servers[index] = server
         }
         return answer
@@ -201,7 +205,8 @@ package struct ClusterObserver: Sendable {
             unheard: others.filter { received[memberID($0)]?.isFresh(.now()) != true }.map(\.name),
             registered: mysql.registeredReplicas, proxies: proxies.contacts(),
             replacedBy: consensus.generations.replacement.map { "\($0.generation)" },
-            encryption: ReportedEncryption(log, encryptionSurvey.value, first: secret.first))
+            encryption: ReportedEncryption(log, encryptionSurvey.value, first: secret.first),
+            rowPass: comparison.progress.map(ReportedPass.init))
     }
 
     /// Whether the upstream or a registered server encrypts its binlog.

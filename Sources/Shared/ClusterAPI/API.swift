@@ -82,6 +82,12 @@ package enum API {
     package static let primaryCheck: ItemRoute<NoParameters, PlainText> = .init(.get, "/v1/servers/{name}/primary")
     package static let replicaCheck: ItemRoute<NoParameters, PlainText> = .init(.get, "/v1/servers/{name}/replica")
 
+    // MARK: The comparison of rows
+
+    package static let rows: Route<NoParameters, RowsAnswer> = .init(.get, "/v1/rows")
+    package static let setRowSettings: Route<RowSettings, RowSettings> = .init(.put, "/v1/rows")
+    package static let requestRowPass: Route<NoParameters, RequestedPass> = .init(.post, "/v1/rows/pass")
+
     // MARK: Failover
 
     package static let primary: Route<NoParameters, PrimaryAnswer> = .init(.get, "/v1/primary")

@@ -263,6 +263,9 @@ struct ClusterFolder {
             # take up to 100 ms longer. Set it to never to disable flow control.
             target-lag: 10s
 
+            # Kingbus compares the replicas' rows with the primary's in the background. Skip tables that are written with sql_log_bin=0.
+            # compare-rows: {share: 5%, skip: [scratch.*]}
+
             # Other replicas and CDC tools log in to the nodes as these users.
             users:
               repl: {password-file: repl.password}

@@ -93,7 +93,8 @@ struct ExportCommand: CtlCommand {
         lines += Self.lines(status.tlsSettings)
         lines += Self.lines(try await client.call(API.retention))
         if status.encryptionMode != .auto { lines.append("encryption: \(status.encryptionMode)") }
-        lines += Self.lines(try await client.call(API.servers), status.tlsSettings)
+        let servers = try await client.call(API.servers)
+        lines += Self.lines(servers, status.tlsSettings) + Self.lines(servers.rowPolicy)
         lines += Self.lines(try await client.call(API.archive))
         let users = try await client.call(API.users).users
         if !users.isEmpty { lines += ["users:"] + users.map { "  \(YAMLNode.quoted($0.name)): {definitions: \($0.definitions == true)}" } }
@@ -138,6 +139,12 @@ struct ExportCommand: CtlCommand {
             "  enable-events: \(settings.enableEvents)",
             "  cross-zones: \(settings.crossZones)", "  refused-after: \(settings.refusalTime?.text ?? "none")",
         ] + lag
+    }
+
+    static func lines(_ policy: RowRecord.Policy) -> [String] {
+        guard policy != RowRecord.Policy() else { return [] }
+        guard !policy.skip.isEmpty else { return ["compare-rows: \(policy.shareText)"] }
+        return ["compare-rows: {share: \(policy.shareText), skip: [\(policy.skip.map(YAMLNode.quoted).joined(separator: ", "))]}"]
     }
 
     private static func lines(_ tls: TLSSettings) -> [String] {

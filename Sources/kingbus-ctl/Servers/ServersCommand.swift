@@ -25,7 +25,8 @@ struct ServersCommand: AsyncParsableCommand {
             abstract: "Show the registered servers and their problems.",
             discussion: """
                 ROLE is primary, replica, left (a former primary that is not replicating yet) or gone (unreachable from all nodes). LAG \
-                and the problems are as seen by the node that responds.
+                and the problems are as seen by the node that responds. ROWS shows whether a replica has the primary's rows; kingbus-ctl \
+                verify --rows has the details.
                 """
         )
 
@@ -161,7 +162,9 @@ extension ServersAnswer {
         guard !servers.isEmpty else {
             return "no MySQL server is registered\nregister the primary first: kingbus-ctl servers add NAME URL\n"
         }
-        let columns = ServerTable.optionalColumns(for: servers)
+        var columns = ServerTable.optionalColumns(for: servers)
+        // Its cells have several words, so it is the last column: scripts count the words before it.
+        if servers.contains(where: { $0.rows != nil }) { columns.append(("ROWS", { $0.rows?.text })) }
         var table = Table(["SERVER", "ADDRESS", "ROLE", "PRIORITY", "VERSION", "LAG", "REACHED BY"] + columns.map(\.title))
         for server in servers {
             table.add(

@@ -64,6 +64,7 @@ private struct TourStep {
     private static func masked(_ line: String) -> String {
         line.replacing(/(\d{4}-\d\d-\d\d[ T])?\d\d:\d\d:\d\d(\.\d+)?( +\d+)?/, with: "TIME").replacing(/[\d.]+ s after/, with: "TIME")
             .replacing(/[0-9a-f-]{36}/, with: "UUID").replacing(/9\.\d+\.\d+\S*/, with: "RELEASE")
+            .replacing(/\d+[sm] ago/, with: "TIME")
             .split(separator: " ").joined(separator: " ")
     }
 }

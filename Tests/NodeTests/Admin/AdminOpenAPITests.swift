@@ -42,6 +42,7 @@ import Testing
                     "post /v1/passwords/replicas", "post /v1/bypass", "delete /v1/bypass", "get /v1/routing", "put /v1/routing/account",
                     "delete /v1/maintenance", "get /v1/history", "get /v1/drill", "put /v1/drill", "delete /v1/drill",
                     "delete /v1/drill/{name}", "put /v1/holds", "delete /v1/holds/{name}", "get /v1/cluster",
+                    "get /v1/rows", "put /v1/rows", "post /v1/rows/pass",
                     "put /v1/cluster", "put /v1/upstream/acknowledge", "post /v1/servers/{name}/prepare", "post /v1/servers/{name}/leave",
                 ].sorted())
         for operation in operations {
@@ -65,7 +66,7 @@ import Testing
             "/v1/status", "/v1/members", "/v1/replicas", "/v1/segments", "/v1/upstream", "/v1/entries/{index}", "/v1/retention",
             "/v1/samples",
             "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary", "/v1/failover/settings", "/v1/maintenance", "/v1/history",
-            "/v1/servers/{name}/errant", "/v1/locate", "/v1/archive", "/v1/drill", "/v1/routing",
+            "/v1/servers/{name}/errant", "/v1/locate", "/v1/archive", "/v1/drill", "/v1/routing", "/v1/rows",
         ])
     func `an answer has exactly the keys of its description, and their types`(_ path: String) async throws {
         let document = try await document()

@@ -30,6 +30,15 @@ enum AdminSamples {
         (answer.servers[0].isSuspect, answer.servers[0].isChosen) = (true, true)
         answer.servers[0].issuer = "any:AQID"
         answer.servers[0].problemCodes = ["advice"]
+        (answer.servers[0].rows, answer.compareRows) = (ServerRows(state: .equal), RowSettings(RowRecord.Policy()))
+        return answer
+    }()
+
+    static let rows = {
+        var answer = RowsAnswer()
+        answer.pass = RowPassStatus(started: "2026-01-31T10:20:30Z", percent: 41)
+        answer.servers = [RowFindings(name: "db2", rows: ServerRows(state: .differs))]
+        answer.servers[0].differences = [TableDifference(table: "a.b", summary: "1 row is missing", rows: 1, keys: ["missing (id=3)"])]
         return answer
     }()
 

@@ -55,6 +55,8 @@ struct ApplyPlan {
         planEncryption()
         try await planUsers()
         try await planArchive()
+        // The first pass begins as soon as a replica is registered, and must already leave out the skipped tables.
+        planRowComparison(servers)
         prepareTLS()
         try await planServers(servers)
         planChannels(servers)

@@ -33,6 +33,7 @@ package struct ClusterFile {
     private(set) var servers: [(addition: ServerAddition, passwordFile: String?)]?
     private(set) var isAutomatic: Bool?
     private(set) var policy = FailoverSettingsChange()
+    private(set) var rowPolicy: RowRecord.Policy?
     private(set) var archive: ArchiveSetup?
     private(set) var users: [User]?
     /// `repl`, with the file of its password that `init` has made. Nil if that file is missing.
@@ -102,7 +103,7 @@ package struct ClusterFile {
     private mutating func read(_ root: YAMLNode) throws(Problem) {
         let keys = [
             "cluster", "nodes", "token-file", "tls-ca", "retain-bytes", "retain-age", "segment-size", "encryption", "password-file",
-            "servers", "failover", "target-lag", "archive", "users", "tls",
+            "servers", "failover", "target-lag", "compare-rows", "archive", "users", "tls",
         ]
         for (key, node) in try root.settings(keys) {
             switch key {
@@ -120,6 +121,7 @@ package struct ClusterFile {
             case "target-lag":
                 policy.targetLag = try node.limit(key, Self.age)
                 try checkPolicy(after: key, in: node.line)
+            case "compare-rows": rowPolicy = try Self.readRowPolicy(node)
             case "archive": try readArchive(node)
             case "tls": tls = try Self.readTLS(node)
             default: users = try readUsers(node)
@@ -145,7 +147,9 @@ package struct ClusterFile {
     }
 
     private static func readNodes(_ node: YAMLNode) throws(Problem) -> [String] {
-        try node.items("nodes").map { (item) throws(Problem) in try item.parsed("nodes", "HOST, HOST:PORT or a URL", endpoint) }
+        try node.items("nodes", example: "[kb1, kb2, kb3]").map { (item) throws(Problem) in
+            try item.parsed("nodes", "HOST, HOST:PORT or a URL", endpoint)
+        }
     }
 
     private static func endpoint(_ text: String) -> String? {
@@ -216,6 +220,26 @@ package struct ClusterFile {
             }
             return value
         }
+    }
+
+    private static func readRowPolicy(_ node: YAMLNode) throws(Problem) -> RowRecord.Policy {
+        let words: [String: UInt64] = ["on": RowRecord.Policy.defaultPercent, "off": 0]
+        var policy = RowRecord.Policy()
+        for (key, value) in try node.settings(["share", "skip"], short: "share") {
+            if key == "share" {
+                policy.percent = try value.parsed(value == node ? "compare-rows" : key, "on, off, or a share from 1% to 100%") { text in
+                    let percent = text.hasSuffix("%") ? UInt64(text.dropLast()) : nil
+                    return words[text.lowercased()] ?? percent.flatMap { (1...100).contains($0) ? $0 : nil }
+                }
+                continue
+            }
+            let example = "[shop.cache, scratch.*]"
+            for item in try value.items(key, example: example) {
+                policy.skip.append(try item.parsed(key, "a list such as \(example)") { $0 })
+                if let problem = policy.problem { throw Problem(item.line, problem) }
+            }
+        }
+        return policy
     }
 
     /// The options are those of a URL. `replicas` has those that differ at the MySQL servers.
@@ -317,9 +341,9 @@ extension YAMLNode {
     }
 
     /// A list, or values with commas between them.
-    fileprivate func items(_ key: String) throws(Problem) -> [YAMLNode] {
+    fileprivate func items(_ key: String, example: String) throws(Problem) -> [YAMLNode] {
         if case .list(let items) = content { return items }
-        return try parsed(key, "a list such as [kb1, kb2, kb3]") {
+        return try parsed(key, "a list such as \(example)") {
             $0.split { $0 == "," || $0 == " " }.map { YAMLNode(.text(String($0)), line: line) }
         }
     }

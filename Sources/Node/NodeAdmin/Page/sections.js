@@ -57,6 +57,20 @@ const lagCell = (seconds, missing) => h("td", { class: "number" },
   h("span", { class: seconds >= LAGGING ? "warn" : null }, seconds == null ? "–" : time(seconds)),
   seconds !== 0 && missing ? h("small", {}, `${count(missing)} trx`) : null);
 
+/** Whether a server has the primary's rows. Nodes of release 0.8.0 do not report that. */
+function rowsLine(rows) {
+  if (!rows || rows.state === "reference") return null;
+  const [level, text] = {
+    differs: ["bad", `rows differ in ${plural(rows.differing_tables, "table")}`],
+    filtered: ["warn", "filtered, so rows may be missing"],
+    not_compared: [null, "rows not compared"],
+    unproven: [null, `${plural(rows.unproven_tables, "table")} unproven`],
+    accepted: [null, `differences accepted in ${plural(rows.accepted_tables, "table")}`],
+    equal: [null, `rows equal ${time(rows.age_seconds)} ago`],
+  }[rows.state] ?? [];
+  return h("small", { class: level }, joined(text, rows.percent != null && `comparing rows: ${rows.percent}%`));
+}
+
 /** The registered MySQL servers, and below each one what is wrong there, unless an alert says it already. */
 function serverSection({ alerts }) {
   const { servers, primary, next, waits_for: waitsFor } = seen.failover;
@@ -82,7 +96,7 @@ function serverSection({ alerts }) {
       h("tr", { class: news.length ? "open" : null },
         h("th", { scope: "row" }, name, h("small", {}, address)),
         h("td", {}, sentence(role), role && state ? " · " : null, h("span", { class: level }, role ? state : sentence(state)),
-          choice ? h("small", {}, brief(choice)) : null),
+          choice ? h("small", {}, brief(choice)) : null, rowsLine(server.rows)),
         h("td", { class: "spare" }, version || "–"), h("td", { class: "spare" }, zone || "–"),
         h("td", { class: "number spare" }, count(priority)),
         isPrimary ? lagCell(null) : lagCell(lag(server), transactions(server.missing_gtid_set || ""))),

@@ -74,6 +74,11 @@ extension ClusterSettings {
             fields["failover_automatic"] = .text("\(failover.isAutomatic)")
             if failover.policy != .initial { fields["failover_settings"] = .text(failover.policy.summary) }
         }
+        if case let policy = failover.rows.policy, policy != RowRecord.Policy() {
+            fields["compare_rows"] = .text(policy.isOn ? "\(policy.percent)%" : "off")
+            for pattern in policy.skip { fields["compare_rows skip \(pattern)"] = .text("true") }
+        }
+        if failover.rows.isPassRequested { fields["compare_rows_requested"] = .text("true") }
         for maintenance in failover.maintenance {
             fields["maintenance of \(maintenance.subject)"] = .text("until \(UnixTime.text(maintenance.until)): \(maintenance.reason)")
         }

@@ -185,6 +185,7 @@ package struct MetricsAPI: MetricsBackend {
             metrics.gauge(
                 "kingbus_server_up", "1 if a registered MySQL server responds to this node.", labels: labels, response == nil ? 0 : 1)
             metrics.gauge("kingbus_server_primary", "1 if a registered MySQL server is the primary.", labels: labels, isPrimary ? 1 : 0)
+            metrics.writeRows(registered.rows[server.serverUUID], labels: labels)
             guard !isPrimary, let response else { continue }
             let channel = response.facts.channel
             metrics.gauge(
@@ -249,6 +250,19 @@ package struct MetricsAPI: MetricsBackend {
 }
 
 extension MetricsWriter {
+    /// What the row comparison has found at one server.
+    mutating func writeRows(_ result: RowRecord.Result, labels: KeyValuePairs<String, String>) {
+        gauge(
+            "kingbus_server_rows_differ", "1 if a table of a registered server is proved to differ.", labels: labels, result.differs ? 1 : 0
+        )
+        gauge(
+            "kingbus_server_rows_compared_timestamp_seconds", "Time when the last comparison of a server's rows ended; 0 before the first.",
+            labels: labels, result.comparedAt ?? 0)
+        gauge(
+            "kingbus_server_rows_unproven_tables", "Tables that the last comparison could not compare in full.", labels: labels,
+            result.tally.unproven.count)
+    }
+
     /// The readers of this node's MySQL port, by names that stay the same when they connect again. Several tools may log in as the same
     /// user. Two samples with the same labels would make the whole response invalid, so their connections are combined, with the highest
     /// lag.

@@ -46,6 +46,7 @@ package struct ServerOverview: Sendable {
         answer.paused = settings.isAutomatic && settings.openPrimary != nil ? decision.reasonNotToReplace : nil
         answer.settings = FailoverSettingsAnswer(settings.policy)
         answer.maintenance = settings.maintenanceStatuses(at: view.now)
+        answer.compareRows = settings.rows.policy == RowRecord.Policy() ? nil : RowSettings(settings.rows.policy)
         return answer
     }
 
@@ -79,6 +80,7 @@ package struct ServerOverview: Sendable {
         status.replicationTLS = isPrimary(server) ? nil : facts?.channel?.tls.link.description
         status.isSuspect = server.mayLackRows(facts) ? true : nil
         status.isChosen = isChosen(server) ? true : nil
+        status.rows = settings.servers.count > 1 || settings.rows[server.serverUUID].isMarked ? rows(of: server) : nil
         status.isCandidate = isCandidate
         status.choice = isPrimary(server) ? nil : listedReason(for: server)
         return status

@@ -24,6 +24,8 @@ package struct ServersAnswer: APIObject {
     package var failoverSeconds: Double?
     @Field("The delay that flow control currently adds to a commit, in seconds: 0 to 0.1.")
     package var commitDelaySeconds: Double = 0
+    @Field("The setting compare-rows. Absent if it has its default value.", .occasional)
+    package var compareRows: RowSettings?
 
     package init() {}
 
@@ -118,6 +120,8 @@ package struct ServerStatus: APIObject {
         "What the server is known by: host: if its certificate must name its host, or any:, and the issuer's certificate in Base64. "
             + "Absent before the first login with TLS.", .occasional)
     package var issuer: String?
+    @Field("Whether the server has the primary's rows. Absent if it is the only server, unless it may be missing rows.", .occasional)
+    package var rows: ServerRows?
 
     package init() {}
 

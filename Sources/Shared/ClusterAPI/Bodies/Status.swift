@@ -111,7 +111,8 @@ package struct AlertAnswer: APIObject {
     package var message: String
     @Field("What to do. Empty if the message is sufficient.")
     package var hint: String
-    @Field("Distinguishes some causes that share a code: stalled_login, expired or consequence.", .occasional)
+    @Field(
+        "Distinguishes some causes that share a code: stalled_login, expired, consequence, filter, odd_primary or promoted.", .occasional)
     package var variant: String?
 
     /// The values of ``variant``. They decide which alert is shown first.
@@ -122,6 +123,12 @@ package struct AlertAnswer: APIObject {
         case expired
         /// `failover_paused`: another alert reports the cause.
         case consequence
+        /// `server_rows`: the replica had a replication filter, so it cannot be promoted.
+        case filter
+        /// `server_rows`: all compared replicas differ from the primary in the same way.
+        case oddPrimary = "odd_primary"
+        /// `server_rows`: the server has become the primary, although it may be missing rows.
+        case promoted
     }
 
     /// The command that lets commits go on without the cluster.

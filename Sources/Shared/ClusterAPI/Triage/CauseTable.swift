@@ -43,10 +43,10 @@ struct CauseTable {
         let isReading = status.upstream.state == .running
         // What follows if the cluster stores nothing. Commits that need no ACK wait for something else, such as a lock.
         let waiting = (has([.bypass, .primarySemiSync]) ? [] : Self.stalls) + [.failoverPaused]
-        let (isChanging, lacksCandidate) = (has([.noPrimary]), areAllCandidates(in: Self.unfit))
+        let (isChanging, lacksCandidate) = (has([.noPrimary]), areAllCandidates(isUnfit))
         // Kingbus brings back a former primary by itself, and `no_primary` has the command if it cannot.
-        let obstacles = Self.unfit.filter { $0 != .serverReturning }
-        let isBlocked = isChanging && areAllCandidates(in: obstacles)
+        let isObstacle: (AlertAnswer) -> Bool = { isUnfit($0) && !$0.has(.serverReturning) }
+        let isBlocked = isChanging && areAllCandidates(isObstacle)
         return [
             Row(matches: { $0.has(anyOf: Self.stalls) && has([.bypass]) }),
             Row(
@@ -67,9 +67,9 @@ struct CauseTable {
             Row(matches: { $0.has(.primaryGone) }, explains: Self.lostLink, stopsUpstream: true),
             // What a change waits for is more urgent than `no_primary`. That stays a cause, because its hint has other ways out.
             Row(matches: { isChanging && $0.has(.serverWritable) && candidate(of: $0) != nil }),
-            Row(matches: { isChanging && $0.has(anyOf: obstacles) && server(of: $0)?.isChosen == true }),
-            Row(matches: { isBlocked && $0.has(anyOf: obstacles) && candidate(of: $0)?.readOnly != nil }),
-            Row(matches: { isBlocked && $0.has(anyOf: obstacles) && candidate(of: $0) != nil }),
+            Row(matches: { isChanging && isObstacle($0) && server(of: $0)?.isChosen == true }),
+            Row(matches: { isBlocked && isObstacle($0) && candidate(of: $0)?.readOnly != nil }),
+            Row(matches: { isBlocked && isObstacle($0) && candidate(of: $0) != nil }),
             Row(matches: { $0.has(.noPrimary) }, explains: Self.lostLink, stopsUpstream: true),
             Row(matches: { $0.has(.serverSuspect) && isAboutPrimary($0) && server(of: $0)?.readOnly != false }, explains: [.primaryClosed]),
             Row(matches: { $0.has(.primaryClosed) }, explains: [.failoverPaused]),
@@ -83,11 +83,13 @@ struct CauseTable {
             Row(matches: { $0.has(.primarySemiSync) }, explains: [.failoverPaused, .upstreamSemiSync]),
             Row(matches: { $0.has(.primaryPurged) }, explains: [.failoverPaused]),
             Row(matches: { $0.has(.bypass) }),
+            // Clients see wrong rows now, and the hint of another server's alert could overwrite the right ones.
+            Row(matches: { $0.has(.serverRows, .promoted) }),
             Row(matches: isExpiryAtLogin),
             Row(matches: isRefusalOfPrimary, explains: Self.refusal),
             Row(matches: { $0.has(.serverSettings) && isAboutPrimary($0) }, explains: [.upstreamSemiSync]),
             // A replica without an alert has a reason that only `no_candidate` names, such as its zone.
-            Row(matches: { $0.has(anyOf: Self.unfit) && candidate(of: $0) != nil }, explains: lacksCandidate ? [.noCandidate] : []),
+            Row(matches: { isUnfit($0) && candidate(of: $0) != nil }, explains: lacksCandidate ? [.noCandidate] : []),
             Row(matches: { $0.has(anyOf: [.archiveUnreachable, .archivePaused]) }, explains: [.archiveBehind]),
         ]
     }
@@ -129,8 +131,11 @@ struct CauseTable {
     /// The servers that may become the primary if they are sound.
     private var candidates: [ServerStatus] { servers.filter { $0.role != .primary && $0.priority > 0 } }
 
-    private func areAllCandidates(in codes: [AlertCode]) -> Bool {
-        candidates.allSatisfy { server in status.alerts.contains { $0.subject == server.name && $0.has(anyOf: codes) } }
+    /// A replica that only differs can still be promoted.
+    private func isUnfit(_ alert: AlertAnswer) -> Bool { alert.has(anyOf: Self.unfit) || alert.has(.serverRows, .filter) }
+
+    private func areAllCandidates(_ isReason: (AlertAnswer) -> Bool) -> Bool {
+        candidates.allSatisfy { server in status.alerts.contains { $0.subject == server.name && isReason($0) } }
     }
 
     private func server(of alert: AlertAnswer) -> ServerStatus? { servers.first { $0.name == alert.subject } }

@@ -1,0 +1,98 @@
+import ClusterAPI
+import Common
+import LogFormat
+import MySQLClient
+import NodeFailover
+
+/// The alert `server_rows`. Everyone with the read token sees it, so it names tables, but never keys.
+extension ServerOverview {
+    /// The most tables that the message names.
+    private static let namedTables = 3
+    private static let listKeys = "List the rows with kingbus-ctl verify --rows."
+
+    /// The alert about a server that differs, or that had a replication filter and is not proved equal since.
+    func rowsAlert(_ server: RegisteredServer) -> ServerAlert? {
+        let result = settings.rows[server.serverUUID]
+        guard result.isMarked else { return nil }
+        guard !isPrimary(server) else { return markedPrimaryAlert(server, result) }
+        // A filter is either intended, at priority 0, or has an alert of its own.
+        guard view[server.name].facts?.channel?.filters.isEmpty != false else { return nil }
+        let accept = "To accept the server as it is, run kingbus-ctl servers rejoin \(server.name)."
+        guard result.differs else {
+            // Without a response, it is unknown whether the filter is gone.
+            guard view[server.name].facts != nil else { return nil }
+            return ServerAlert(
+                code: .serverRows,
+                predicate: "had a replication filter and may be missing rows, so it serves no reads and is not promoted",
+                hint: "\(proofAdvice(for: server, result)) \(accept)", needsCopy: true, variant: .filter)
+        }
+        let filter = result.hadFilter ? "; it had a replication filter, so it serves no reads and is not promoted" : ""
+        let predicate = "differs from the primary in \(differingTables(of: server))\(filter)"
+        guard !isPrimaryOdd(against: result) else {
+            // The hint has no clone, because that would overwrite what may be the only right rows.
+            return ServerAlert(
+                code: .serverRows, predicate: "\(predicate); all compared replicas agree, so the primary may be the one that is wrong",
+                hint: "Do not re-clone a replica until you know which side is right. \(Self.listKeys) "
+                    + "Correct them on the wrong side, in a session with sql_log_bin = 0. \(repairEnd) \(Self.skipAdvice)",
+                variant: result.hadFilter ? .filter : .oddPrimary)
+        }
+        return ServerAlert(
+            code: .serverRows, predicate: predicate,
+            hint: "\(Self.listKeys) Correct them on \(server.name) with super_read_only = OFF, in a session with sql_log_bin = 0. "
+                + "\(repairEnd) \(Self.skipAdvice) \(accept)",
+            needsCopy: true, variant: result.hadFilter ? .filter : nil)
+    }
+
+    /// The other servers may be the only ones with the rows that the primary lacks.
+    private func markedPrimaryAlert(_ server: RegisteredServer, _ result: RowRecord.Result) -> ServerAlert {
+        let cause = result.differs ? "differed from the former primary in \(differingTables(of: server))" : "had a replication filter"
+        let unmarked = settings.servers.filter { !settings.rows[$0.serverUUID].isMarked }.map(\.name)
+        var steps = ["The other servers may have rows that \(server.name) is missing, so do not re-clone them."]
+        if result.differs {
+            steps.append("\(Self.listKeys) Copy them to \(server.name), in a session with sql_log_bin = 0. \(repairEnd)")
+        }
+        if let best = successors.first(where: unmarked.contains) {
+            steps.append("To go back to a complete server, run kingbus-ctl switchover --to \(best), and then \(Self.cloneCommand(server)).")
+        }
+        steps.append("To accept the primary's rows as the right ones, run kingbus-ctl servers rejoin \(server.name).")
+        return ServerAlert(
+            code: .serverRows, predicate: "is the primary, but may be missing rows: it \(cause)", hint: steps.joined(separator: " "),
+            variant: .promoted)
+    }
+
+    /// Whether there are at least two compared replicas, and all have the same rows in place of the primary's.
+    private func isPrimaryOdd(against result: RowRecord.Result) -> Bool {
+        func fingerprints(_ result: RowRecord.Result) -> [TableName: UInt64] {
+            Dictionary(result.differences.map { ($0.table, $0.fingerprint) }) { first, _ in first }
+        }
+        // A marked primary has an alert of its own, and the replicas' marks may be from before its promotion.
+        guard let primary = settings.openPrimary, !settings.rows[primary.serverUUID].isMarked else { return false }
+        let replicas = settings.servers.filter { !isPrimary($0) }.map { settings.rows[$0.serverUUID] }
+        let compared = replicas.filter { $0.differs || $0.comparedAt != nil && !$0.hadFilter }
+        return compared.count >= 2 && compared.allSatisfy { $0.differs && fingerprints($0) == fingerprints(result) }
+    }
+
+    /// `2 tables: shop.orders (3 rows are missing), shop.users (the table is missing)`.
+    private func differingTables(of server: RegisteredServer) -> String {
+        let count = settings.rows.differingTableCount(at: server.serverUUID)
+        let named = settings.rows[server.serverUUID].differences.prefix(Self.namedTables).map { "\($0.table.plain) (\($0.summary))" }
+        let list = named.isEmpty ? "" : ": \(named.joined(separator: ", "))\(count > named.count ? ", and others" : "")"
+        return "\(count) \(count == 1 ? "table" : "tables")\(list.onOneLine)"
+    }
+
+    /// What happens after a repair.
+    private var repairEnd: String {
+        settings.rows.policy.isOn
+            ? "Kingbus then clears the alert by itself." : "Kingbus notices that only if you turn compare-rows on again."
+    }
+
+    private static let skipAdvice =
+        "If a table differs on purpose, list it under compare-rows: {skip: […]} in the cluster configuration file, and apply the file."
+
+    /// How a server that had a filter can be proved equal.
+    private func proofAdvice(for server: RegisteredServer, _ result: RowRecord.Result) -> String {
+        guard settings.rows.policy.isOn else { return "Turn compare-rows on again, so that Kingbus can prove the server equal." }
+        let obstacle = result.tally.unproven.count > 0 ? " The last comparison left tables unproven; check them, and skip them." : ""
+        return "The alert ends when a comparison proves all tables equal; kingbus-ctl verify --rows shows its state.\(obstacle)"
+    }
+}
