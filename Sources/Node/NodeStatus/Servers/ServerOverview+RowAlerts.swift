@@ -16,7 +16,7 @@ extension ServerOverview {
         guard result.isMarked else { return nil }
         guard !isPrimary(server) else { return markedPrimaryAlert(server, result) }
         // A filter is either intended, at priority 0, or has an alert of its own.
-        guard view[server.name].facts?.channel?.filters.isEmpty != false else { return nil }
+        guard view[server.name].facts?.filters.isEmpty != false else { return nil }
         let accept = "To accept the server as it is, run kingbus-ctl servers rejoin \(server.name)."
         guard result.differs else {
             // Without a response, it is unknown whether the filter is gone.
@@ -92,7 +92,7 @@ extension ServerOverview {
     /// How a server that had a filter can be proved equal.
     private func proofAdvice(for server: RegisteredServer, _ result: RowRecord.Result) -> String {
         guard settings.rows.policy.isOn else { return "Turn compare-rows on again, so that Kingbus can prove the server equal." }
-        let obstacle = result.tally.unproven.count > 0 ? " The last comparison left tables unproven; check them, and skip them." : ""
+        let obstacle = result.tally == RowRecord.Tally() ? "" : " The last one has found unproven tables or missing objects."
         return "The alert ends when a comparison proves all tables equal; kingbus-ctl verify --rows shows its state.\(obstacle)"
     }
 }

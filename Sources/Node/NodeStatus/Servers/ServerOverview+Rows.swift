@@ -16,7 +16,8 @@ extension ServerOverview {
         let hasReplica = settings.servers.count > 1
         var answer = RowsAnswer()
         answer.enabled = record.policy.isOn && cluster.featureLevel >= .nine && hasReplica
-        answer.paused = !hasReplica ? "no replica is registered" : cluster.leader == nil ? "the cluster has no leader" : scope.pause
+        let pause = cluster.leader == nil ? "the cluster has no leader" : scope.pause ?? cluster.leaderReport?.rowPass?.problem
+        answer.paused = hasReplica ? pause : "no replica is registered"
         (answer.requested, answer.lastPass, answer.pass) = (record.isPassRequested, record.lastPassNumber, passStatus)
         answer.servers = settings.servers.map { server in
             let result = record[server.serverUUID]
