@@ -200,8 +200,8 @@ let package = Package(
             "NodeStatus", in: "Sources/Node",
             [
                 "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeAdmin", "NodeArchive", "NodeBase",
-                "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeServing", "NodeUpstream", "ObjectStore", "Raft",
-                nioCore,
+                "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeRows", "NodeServing", "NodeUpstream", "ObjectStore",
+                "Raft", nioCore,
             ]),
         // The operations of the HTTP API, with one type for each group of routes, and the purge of the log.
         module(
@@ -209,8 +209,8 @@ let package = Package(
             [
                 "Archive", "Bypass", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeAdmin",
                 "NodeArchive",
-                "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeServing", "NodeStatus", "NodeUpstream",
-                "ObjectStore", "Raft", logging, nioCore, nioPosix, lifecycle,
+                "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeRows", "NodeServing", "NodeStatus",
+                "NodeUpstream", "ObjectStore", "Raft", logging, nioCore, nioPosix, lifecycle,
             ]),
 
         // MARK: - Jobs

@@ -72,7 +72,7 @@ extension ServerOverview {
         return compared.count >= 2 && compared.allSatisfy { $0.differs && fingerprints($0) == fingerprints(result) }
     }
 
-    /// `2 tables: shop.orders (3 rows are missing), shop.users (the table is missing)`.
+    /// `2 tables: shop.orders (3 missing rows), shop.users (the table is missing)`.
     private func differingTables(of server: RegisteredServer) -> String {
         let count = settings.rows.differingTableCount(at: server.serverUUID)
         let named = settings.rows[server.serverUUID].differences.prefix(Self.namedTables).map { "\($0.table.plain) (\($0.summary))" }
