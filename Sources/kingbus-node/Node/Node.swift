@@ -153,7 +153,8 @@ final class Node: Sendable {
             identity: identity, priority: configuration.leaderPriority, zone: configuration.zone,
             addresses: ("\(configuration.peerAdvertise)", "\(configuration.mysqlAdvertise)", "\(configuration.adminAdvertise)"),
             reports: reports, log: log,
-            sealer: sealer, consensus: consensus, peers: peers, upstream: upstream, failover: failover, mysql: mysql, diskGuard: diskGuard,
+            sealer: sealer, consensus: consensus, peers: peers, upstream: upstream, failover: failover, comparison: rows, mysql: mysql,
+            diskGuard: diskGuard,
             limits: ports.budgets.reached, repairStatus: { [repair] in repair.status }, isRemoved: { [membership] in membership.isRemoved })
         observer.certificates.set((try? configuration.certificates()) ?? [])
         observer.sharedFiles.set(configuration.sharedFiles())
@@ -192,7 +193,7 @@ final class Node: Sendable {
         routes = AdminRoutes.make(
             status: status, metrics: metrics, probes: probes, log: log, sealer: sealer, consensus: consensus, peers: peers,
             upstream: upstream, failover: failover, mysql: mysql, archiveOpener: archiveOpener, archiver: archiver, observer: observer,
-            proposer: proposer, purger: purger, logger: logger)
+            proposer: proposer, purger: purger, comparison: rows, logger: logger)
     }
 
     /// The longest time that a stopping node waits until readers have the rest of their transaction.

@@ -50,7 +50,8 @@ extension RowRecord {
             // A filter can have dropped anything, so everything must be proved.
             if !self[server].differs, tally == Tally() { self[server].hadFilter = false }
         }
-        self[primary].tally = Tally()
+        // The replicas were compared with its rows, whatever was unproven or accepted before its promotion.
+        (self[primary].tally, self[primary].accepted) = (Tally(), [])
         pass = nil
     }
 }
