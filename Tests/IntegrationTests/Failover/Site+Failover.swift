@@ -17,6 +17,7 @@ extension Site {
 
     /// - Parameters:
     ///   - release: of all servers; 8.0 or newer.
+    ///   - ownReleases: by name, for servers that have another one.
     ///   - options: more options for each server.
     ///   - firstOptions: more options for db1.
     ///   - nodeFlags: more options for each node.
@@ -25,15 +26,17 @@ extension Site {
     ///   - isRegistered: whether the servers are registered with the cluster. If not, db1 is its upstream, and the others are replicas.
     ///   - nodeProgram: the path of another release's kingbus-node, with which the nodes start.
     static func forFailover(
-        count: Int = 2, release: MySQLRelease = .default, layout: Layout = .linked, options: [String] = [], firstOptions: [String] = [],
+        count: Int = 2, release: MySQLRelease = .default, ownReleases: [String: MySQLRelease] = [:],
+        layout: Layout = .linked, options: [String] = [], firstOptions: [String] = [],
         nodeFlags: [String] = [], ownFlags: (String) -> [String] = { _ in [] }, lastStep: String? = nil, isRegistered: Bool = true,
         hasDisks: Bool = false, nodeProgram: String? = nil
     ) async throws -> Site {
         let required = ["--plugin-load-add=semisync_source.so", "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1"]
         let options = required + ["--binlog-row-metadata=FULL"] + options
         let site = try await Site(
-            (1...count).map { ("db\($0)", $0 == 1 ? options + firstOptions : options) }, release: release, layout: layout,
-            as: failoverAccount, flags: nodeFlags, ownFlags: ownFlags, environment: ["KINGBUS_TEST_LAST_STEP": lastStep], hasDisks: hasDisks
+            (1...count).map { ("db\($0)", $0 == 1 ? options + firstOptions : options) }, release: release, ownReleases: ownReleases,
+            layout: layout, as: failoverAccount, flags: nodeFlags, ownFlags: ownFlags, environment: ["KINGBUS_TEST_LAST_STEP": lastStep],
+            hasDisks: hasDisks
         )
         try await site.primary.execute(
             """

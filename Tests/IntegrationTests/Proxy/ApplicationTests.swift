@@ -4,12 +4,15 @@ import Testing
 extension IntegrationTests {
     /// WordPress repeats a statement after a lost connection, and ignores other errors. Django repeats nothing.
     @Suite("Applications") struct Applications {
-        @Test("WordPress and Django go through ten switchovers without error 1290, and what they have reported is whole")
+        @Test(
+            "WordPress and Django go through ten switchovers without error 1290, what they have reported is whole, and their rows are equal"
+        )
         func switchovers() async throws {
             guard let source = try await InstalledClients.wordPress(), await InstalledClients.hasDjango() else {
                 try skip("needs WordPress and Django, which scripts/clients cannot install")
             }
-            let site = try await Site.forFailover()
+            let site = try await Site.forFailover().named()
+            try await site.setComparison("100%")
             try await site.primary.execute(
                 "CREATE DATABASE blog; CREATE DATABASE shop; GRANT ALL ON blog.* TO app; GRANT ALL ON shop.* TO app")
             let (proxy, folder) = (try await ProxyProcess(for: site), try TemporaryFolder("wordpress"))
@@ -17,6 +20,8 @@ extension IntegrationTests {
             let shop = try WebApplication("django_site", ["\(proxy.writers)"])
             for round in 1...10 {
                 for application in [blog, shop] { try await application.waitForWrites() }
+                try await site.expectEqualRows()
+                try await site.requestPass()
                 try await site.change(to: round.isMultiple(of: 2) ? "db1" : "db2")
                 try await site.settleServers()
             }
@@ -27,6 +32,7 @@ extension IntegrationTests {
                     "\(application.name): \(application.results("created").count) requests were whole, \(application.results("failed")) failed"
                 )
             }
+            #expect(try await site.rowHistory().alarms.map(\.message) == [])
             #expect(!folder.text("php.log").contains(/read-only|before_commit/))
             #expect(Set(shop.results("failed")).isSubset(of: ["2006", "2013"]))
             try await blog.expectWhole(

@@ -47,6 +47,7 @@ final class Site: JudgedSite {
     ///
     /// - Parameters:
     ///   - plans: the name of each server, and its options for mysqld.
+    ///   - ownReleases: by name, for servers that do not have `release`.
     ///   - nodes: 1 to 3.
     ///   - isStandalone: whether the only node starts without a list of members and without a secret.
     ///   - flags: more flags for each node.
@@ -56,7 +57,8 @@ final class Site: JudgedSite {
     ///   - hasDisks: whether each server and each node has a ``LoopDisk``.
     ///   - place: where the nodes can keep an archive.
     init(
-        _ plans: [(name: String, options: [String])], release: MySQLRelease = .default, layout: Layout = .loopback, nodes: Int = 3,
+        _ plans: [(name: String, options: [String])], release: MySQLRelease = .default, ownReleases: [String: MySQLRelease] = [:],
+        layout: Layout = .loopback, nodes: Int = 3,
         isStandalone: Bool = false, as account: MySQLServer.Account = MySQLServer.Account(), flags: [String] = [],
         ownFlags: (String) -> [String] = { _ in [] }, environment: [String: String?] = [:], stallsDisks: Bool = false,
         hasDisks: Bool = false, place: ArchivePlace? = nil
@@ -66,7 +68,7 @@ final class Site: JudgedSite {
             network = try await NamespaceNetwork(members: layout == .hosts ? max(nodes, plans.count) : nodes)
         }
         let machines = plans.indices.map { layout == .hosts ? network?.members[$0] : network?.outside }
-        let servers = try await Self.start(plans, of: release, on: machines, hasDisks: hasDisks)
+        let servers = try await Self.start(plans, of: plans.map { ownReleases[$0.name] ?? release }, on: machines, hasDisks: hasDisks)
         var links = layout == .linked ? try servers.map { try Link(to: $0.port) } : []
         for machine in network?.members ?? [] where layout == .machines(isRelayed: true) {
             links.append(try await Link(in: machine.space, toPort: NodeProcess.portsOfMachine.peer))
@@ -97,10 +99,10 @@ final class Site: JudgedSite {
 
     /// Starts all servers at the same time.
     private static func start(
-        _ plans: [(name: String, options: [String])], of release: MySQLRelease, on machines: [NamespaceNetwork.Machine?], hasDisks: Bool
+        _ plans: [(name: String, options: [String])], of releases: [MySQLRelease], on machines: [NamespaceNetwork.Machine?], hasDisks: Bool
     ) async throws -> [MySQLServer] {
         try await withThrowingTaskGroup(of: MySQLServer.self) { group in
-            for (plan, machine) in zip(plans, machines) {
+            for (plan, (release, machine)) in zip(plans, zip(releases, machines)) {
                 let options = plan.options + (machine == nil ? [] : ["--bind-address=*"])
                 group.addTask {
                     try await MySQLServer.start(plan.name, release: release, options: options, in: machine?.space, hasDisk: hasDisks)

@@ -7,6 +7,7 @@ struct NodeReport: Decodable {
         var code: String
         var message: String
         var hint: String
+        var variant: String?
     }
 
     struct Upstream: Decodable {

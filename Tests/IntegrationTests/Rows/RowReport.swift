@@ -1,0 +1,76 @@
+import Foundation
+
+/// What `kingbus-ctl verify --rows --output json` prints, and `GET /v1/rows` returns.
+struct RowReport: Decodable {
+    struct Pass: Decodable {
+        var table: String?
+        var rows: Int?
+    }
+
+    struct Difference: Decodable {
+        var table: String
+        var summary: String
+        var rows: Int
+        var keys: [String]
+    }
+
+    /// Also a part of `servers list`.
+    struct Summary: Decodable {
+        var state: String
+        /// Seconds since 1970.
+        var comparedAt: Int?
+        var reason: String?
+
+        enum CodingKeys: String, CodingKey {
+            case state, reason
+            case comparedAt = "compared_at"
+        }
+    }
+
+    struct Server: Decodable {
+        var name: String
+        var rows: Summary
+        var differences: [Difference]
+        /// Each line begins with the name of a table and a colon.
+        var unproven: [String]
+        var missingObjects: [String]
+
+        enum CodingKeys: String, CodingKey {
+            case name, rows, differences, unproven
+            case missingObjects = "missing_objects"
+        }
+    }
+
+    var result: String
+    var enabled: Bool
+    var requested: Bool
+    var pass: Pass?
+    var servers: [Server]
+
+    subscript(name: String) -> Server? { servers.first { $0.name == name } }
+
+    /// Whether no pass runs, and none is about to begin.
+    var isIdle: Bool { pass == nil && !requested }
+
+    /// The number of differing rows, by `SERVER DATABASE.TABLE`.
+    var differences: [String: Int] {
+        Dictionary(uniqueKeysWithValues: servers.flatMap { server in server.differences.map { ("\(server.name) \($0.table)", $0.rows) } })
+    }
+
+    /// `SERVER DATABASE.TABLE` for each table that could not be compared in full.
+    var unproven: Set<String> { Set(servers.flatMap { server in server.unproven.map { "\(server.name) \($0.prefix { $0 != ":" })" } }) }
+}
+
+/// The answer to `GET /v1/history`, as far as the tests of the comparison need it.
+struct RowHistory: Decodable {
+    struct Event: Decodable {
+        var kind: String
+        var message: String
+        var subject: String?
+    }
+
+    var events: [Event]
+
+    /// The events that report differing rows.
+    var alarms: [Event] { events.filter { $0.kind == "server" && $0.message.contains("has rows that differ") } }
+}
