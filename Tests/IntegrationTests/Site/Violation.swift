@@ -12,6 +12,7 @@ struct Violation: Error, CustomStringConvertible {
         case needlessForce = "the failover demands --force, although no confirmed commit can be lost"
         case failedRequests = "requests have failed while no fault was active"
         case unnamed = "no alert names the cause"
+        case falseAlarm = "the comparison reports rows that do not differ"
         case stuck = "the hints do not lead back to healthy"
         case refused = "a job cannot be done"
         case untrue = "a command has ended with 0, but its result is wrong"

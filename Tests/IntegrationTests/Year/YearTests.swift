@@ -44,8 +44,9 @@ enum Lives {
         let outcome = await Life.live(plan, logs: logs)
         let result = outcome.violations.isEmpty ? "ok" : "FAILED \(outcome.violations.map { "\($0)".prefix(700) })"
         say(
-            "\(plan.name) (\(began.duration(to: .now).components.seconds) s, \(outcome.commits) commits): \(result); hints followed: \(outcome.followed)"
+            "\(plan.name) (\(began.duration(to: .now).components.seconds) s, \(outcome.commits) commits, \(outcome.passes) passes): \(result); hints followed: \(outcome.followed)"
         )
+        for alarm in outcome.trueAlarms { say("\(plan.name): a true alarm: \(alarm)") }
         for violation in outcome.violations { Issue.record("\(plan.name): \(violation); the logs are in \(logs)") }
         guard shortens, shortenings > 0, let kind = outcome.violations.first?.kind else { return }
         let parts = await plan.partsNeeded(tries: shortenings) { await Life.live($0, logs: logs + "-short").violations.first?.kind == kind }

@@ -12,6 +12,9 @@ actor Life {
         /// The codes of the alerts and refusals that the operator had to follow.
         var followed: [String] = []
         var commits = 0
+        /// The number of passes of the row comparison that have ended, and the true differences that they have found.
+        var passes = 0
+        var trueAlarms: [String] = []
     }
 
     let plan: LifePlan
@@ -20,8 +23,9 @@ actor Life {
     let application: Application
     let visitors: Visitors
     let judge: YearJudge
+    let rows: RowJudge
     let onCall: Operator
-    /// The supervisors, cron, and the judge of pauses.
+    /// The supervisors, cron, and the judges of pauses and of rows.
     private var background: [Task<Void, Never>] = []
     private var violations: [Violation] = []
     var runsCron = false
@@ -46,7 +50,8 @@ actor Life {
         application = Application(shop, at: site)
         visitors = Visitors(of: application, at: site)
         judge = YearJudge(site: site, application: application)
-        onCall = Operator(judge)
+        rows = RowJudge(site: site)
+        onCall = Operator(judge, rows: rows)
     }
 
     private func live() async -> Outcome {
@@ -54,23 +59,28 @@ actor Life {
         do {
             site.state.withLock { $0.alertsOfPause = plan.alertsOfPause(in: nil) }
             try await makeSite()
+            meanwhile { [rows] in await rows.watch() }
             try await comeIn()
             if plan.has(.visitors) { visitors.start() }
             meanwhile { [judge] in if let violation = await judge.watchPauses() { await self.record(violation) } }
             for episode in plan.episodes { try await live(episode) }
+            try await rows.finish()
             try await leave()
         } catch {
             record(Violation(error, otherwise: .broken))
             _ = try? await site.shell("kingbus-ctl servers list", as: .ann, within: .seconds(10))
         }
         judgeRequests()
+        for violation in await rows.violations { record(violation) }
         application.stop()
         for task in background { task.cancel() }
         await site.stop()
         for task in background { await task.value }
         // A supervisor may have started its server once more.
         await site.stop()
-        return Outcome(violations: violations, followed: await onCall.followed, commits: application.reported.count)
+        return Outcome(
+            violations: violations, followed: await onCall.followed, commits: application.reported.count,
+            passes: await rows.passes, trueAlarms: await rows.trueAlarms)
     }
 
     /// Runs `work` until the life ends.

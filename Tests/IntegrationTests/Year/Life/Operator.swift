@@ -19,6 +19,7 @@ actor Operator {
 
     let site: YearSite
     let judge: YearJudge
+    private let rows: RowJudge
     /// The copies that hints have asked for before `apply` has ended. Only a cluster with a primary can make them.
     var owedCopies: [MySQLServer]? = []
     /// The servers that cannot be started.
@@ -31,9 +32,10 @@ actor Operator {
     /// The codes of the alerts and refusals whose hints the operator has followed.
     private(set) var followed: [String] = []
 
-    init(_ judge: YearJudge) {
+    init(_ judge: YearJudge, rows: RowJudge) {
         site = judge.site
         self.judge = judge
+        self.rows = rows
     }
 
     // MARK: - Commands
@@ -188,6 +190,8 @@ actor Operator {
         let attempt = attempts[hint, default: 0]
         attempts[hint] = attempt + 1
         followed.append(code)
+        // The steps can replace the rows that an alarm is about.
+        await rows.examineAlarms()
         defer { lastAction = .now }
         let subject = message.split { !$0.isLetter && !$0.isNumber }.lazy.compactMap(site.server(named:)).first
         do {

@@ -122,8 +122,11 @@ extension YearSite {
         return other
     }
 
-    func report() async throws -> ServersReport {
-        for machine in likelyLeaders { if let report: ServersReport = try? await ask(machine, "/v1/servers") { return report } }
+    func report() async throws -> ServersReport { try await firstAnswer(to: "/v1/servers") }
+
+    /// The answer of the leader, or of another node if the leader gives none.
+    func firstAnswer<Answer: Decodable>(to path: String, method: String = "GET") async throws -> Answer {
+        for machine in likelyLeaders { if let answer: Answer = try? await ask(machine, path, method: method) { return answer } }
         throw CommandFailed(description: "no node answers")
     }
 
@@ -142,11 +145,11 @@ extension YearSite {
         return sound.filter { $0 == last } + sound.filter { $0 != last } + members.filter { !sound.contains($0) && nodes[$0].isRunning }
     }
 
-    private func ask<Answer: Decodable>(_ machine: Int, _ path: String) async throws -> Answer {
+    private func ask<Answer: Decodable>(_ machine: Int, _ path: String, method: String = "GET") async throws -> Answer {
         let token = folder.text("ann/shop/token").trimmingCharacters(in: .newlines)
         let options = [
             "-sS", "--noproxy", "*", "-m", isLongRun ? "2" : "10", "--cacert", folder.path("ann/shop/ca.pem"), "-H",
-            "Authorization: Bearer \(token)",
+            "Authorization: Bearer \(token)", "-X", method,
         ]
         let (executable, arguments) = NetworkNamespace.command(
             "/usr/bin/curl", options + ["https://\(network.members[machine].address):8707\(path)"], in: network.outside.space)
