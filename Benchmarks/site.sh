@@ -91,6 +91,7 @@ adopt_site() {
     make_secret
     for name in "${members[@]}"; do start_site_node "$name"; done
     for name in db1:100 db2:80 db3:90; do
+        [[ " ${site_servers[*]} " == *" ${name%:*} "* ]] || continue
         wait_for 120 "${name%:*} to be registered" \
             site_control servers add "${name%:*}" "mysql://root@127.0.0.1:$(port_of "${name%:*}")?ssl-mode=disabled" --priority "${name#*:}" --yes
     done
