@@ -46,6 +46,7 @@ package struct ServerOverview: Sendable {
         answer.paused = settings.isAutomatic && settings.openPrimary != nil ? decision.reasonNotToReplace : nil
         answer.settings = FailoverSettingsAnswer(settings.policy)
         answer.maintenance = settings.maintenanceStatuses(at: view.now)
+        answer.compareRows = settings.rows.policy == RowRecord.Policy() ? nil : RowSettings(settings.rows.policy)
         return answer
     }
 
@@ -78,7 +79,9 @@ package struct ServerOverview: Sendable {
         status.issuer = server.issuer?.text
         status.replicationTLS = isPrimary(server) ? nil : facts?.channel?.tls.link.description
         status.isSuspect = server.mayLackRows(facts) ? true : nil
+        if case let result = settings.rows[server.serverUUID], result.isMarked { status.rowFindings = result.findings }
         status.isChosen = isChosen(server) ? true : nil
+        status.rows = settings.servers.count > 1 || settings.rows[server.serverUUID].isMarked ? rows(of: server) : nil
         status.isCandidate = isCandidate
         status.choice = isPrimary(server) ? nil : listedReason(for: server)
         return status

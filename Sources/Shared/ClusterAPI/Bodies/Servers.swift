@@ -24,6 +24,8 @@ package struct ServersAnswer: APIObject {
     package var failoverSeconds: Double?
     @Field("The delay that flow control currently adds to a commit, in seconds: 0 to 0.1.")
     package var commitDelaySeconds: Double = 0
+    @Field("The setting compare-rows. Absent if it has its default value.", .occasional)
+    package var compareRows: RowSettings?
 
     package init() {}
 
@@ -112,12 +114,16 @@ package struct ServerStatus: APIObject {
     package var replicationTLS: String?
     @Field("True if the server may be missing rows after a crash with non-durable settings. Otherwise absent.", key: "suspect", .occasional)
     package var isSuspect: Bool?
+    @Field("Why the server is known or likely to lack rows. Absent if it is not marked for its rows.", .occasional)
+    package var rowFindings: [String]?
     @Field("True for the server that is being promoted, until it is writable. Otherwise absent.", key: "chosen", .occasional)
     package var isChosen: Bool?
     @Field(
         "What the server is known by: host: if its certificate must name its host, or any:, and the issuer's certificate in Base64. "
             + "Absent before the first login with TLS.", .occasional)
     package var issuer: String?
+    @Field("Whether the server has the primary's rows. Absent if it is the only server, unless it may be missing rows.", .occasional)
+    package var rows: ServerRows?
 
     package init() {}
 
@@ -178,6 +184,16 @@ package struct ServerRemoval: RequestParameters {
     package init() {}
 
     package init(name: String) { self.name = name }
+}
+
+/// The body of `POST /v1/servers/{name}/rejoin`, which may be left out.
+package struct ServerAcceptance: RequestParameters {
+    @Field("The server's row_findings that are accepted. The request is refused if it has others. If omitted, the server keeps them.")
+    package var rowFindings: [String]?
+
+    package init() {}
+
+    package init(rowFindings: [String]?) { self.rowFindings = rowFindings }
 }
 
 /// The body of `POST /v1/servers/{name}/trim`: the transactions in the binary log of a former primary that has crashed and is not started yet.
