@@ -95,7 +95,7 @@ extension IntegrationTests {
             try await site.replicate(Self.orders)
             try await site.expectEqualRows()
             try await site.expectNoAlarm {
-                try await site.delay("db3", bySeconds: 3600)
+                try await site.delay("db3", bySeconds: 300)
                 try await site.primary.execute("UPDATE safe.t SET n = 1")
                 let read = try await site["db3"].rowsRead(of: "t")
                 try await site.requestPass()

@@ -43,6 +43,7 @@ struct RowReport: Decodable {
 
     var result: String
     var enabled: Bool
+    var paused: String?
     var requested: Bool
     var pass: Pass?
     var servers: [Server]
@@ -51,6 +52,12 @@ struct RowReport: Decodable {
 
     /// Whether no pass runs, and none is about to begin.
     var isIdle: Bool { pass == nil && !requested }
+
+    /// Why no replica can be compared now; nil if one can.
+    var obstacle: String? {
+        let reasons = servers.filter { $0.rows.state != "reference" }.map(\.rows.reason)
+        return paused ?? (reasons.contains(nil) ? nil : reasons.first ?? nil)
+    }
 
     /// The number of differing rows, by `SERVER DATABASE.TABLE`.
     var differences: [String: Int] {

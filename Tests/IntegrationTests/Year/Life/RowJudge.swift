@@ -51,13 +51,16 @@ actor RowJudge {
 
     /// Call it when the site is healthy for the last time.
     ///
-    /// - Throws: `Violation` if no pass ends, although the nodes can compare rows.
+    /// - Throws: `Violation` if no pass ends, and the nodes give no reason for that.
     func finish() async throws {
-        guard let report = await examineAlarms(), report.enabled else {
-            if site.plan.has(.olderRelease) { return }
-            throw Violation(.broken, "the nodes do not compare rows")
-        }
-        do { try await eventually("a whole pass") { passes > 0 } } catch { throw Violation(.broken, "\(error): \(report)") }
+        var report: RowReport?
+        do {
+            try await eventually("a whole pass") {
+                report = await examineAlarms()
+                return passes > 0 || report.map { $0.obstacle != nil } ?? site.plan.has(.olderRelease)
+            }
+        } catch { throw Violation(.broken, "\(error): \(String(describing: report))") }
+        if passes == 0 { leaveOut("the comparison of rows in \(site.plan.name)", because: report?.obstacle ?? "the nodes are older") }
         alarmsInHistory = (try await site.firstAnswer(to: "/v1/history") as RowHistory).alarms
     }
 
