@@ -179,6 +179,10 @@ let package = Package(
                 "NodeUpstream",
                 logging, nioCore, subprocess,
             ]),
+        // Compares the rows of the replicas with those of the primary.
+        module(
+            "NodeRows", in: "Sources/Node",
+            ["Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "NodeConsensus", "NodeFailover", logging]),
         // The HTTP server: the table of routes, their description, and the live page.
         module(
             "NodeAdmin", in: "Sources/Node",
@@ -196,8 +200,8 @@ let package = Package(
             "NodeStatus", in: "Sources/Node",
             [
                 "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeAdmin", "NodeArchive", "NodeBase",
-                "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeServing", "NodeUpstream", "ObjectStore", "Raft",
-                nioCore,
+                "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeRows", "NodeServing", "NodeUpstream", "ObjectStore",
+                "Raft", nioCore,
             ]),
         // The operations of the HTTP API, with one type for each group of routes, and the purge of the log.
         module(
@@ -205,8 +209,8 @@ let package = Package(
             [
                 "Archive", "Bypass", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeAdmin",
                 "NodeArchive",
-                "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeServing", "NodeStatus", "NodeUpstream",
-                "ObjectStore", "Raft", logging, nioCore, nioPosix, lifecycle,
+                "NodeBase", "NodeConsensus", "NodeFailover", "NodePeers", "NodeResources", "NodeRows", "NodeServing", "NodeStatus",
+                "NodeUpstream", "ObjectStore", "Raft", logging, nioCore, nioPosix, lifecycle,
             ]),
 
         // MARK: - Jobs
@@ -246,8 +250,8 @@ let package = Package(
                 "Archive", "CLibcrypto", "ClusterAPI", "Common", "DataRecovery", "LogFormat", "LogStore", "MySQLClient", "MySQLWire",
                 "Networking",
                 "NodeAdmin", "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources",
-                "NodeServing", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "ToolArguments", "YAML", argumentParser,
-                logging, nioCore, nioPosix, nioSSL, lifecycle, unixSignals,
+                "NodeRows", "NodeServing", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "ToolArguments", "YAML",
+                argumentParser, logging, nioCore, nioPosix, nioSSL, lifecycle, unixSignals,
             ]),
         // Shows and administers a cluster.
         program(

@@ -64,6 +64,8 @@ import Testing
         }
         #expect(answer().outcome == .degraded)
         #expect(answer(equal, Self.rows(.equal) { $0.reason = "it does not respond" }).outcome == .degraded)
+        #expect(answer(equal) { $0.servers[0].rows.comparedAt = nil }.outcome == .degraded)
+        #expect(answer(equal) { $0.servers[0].rows.acceptedTables = 1 }.outcome == .degraded)
         var old = answer(equal)
         old.judge(since: 1001)
         #expect(old.outcome == .degraded)

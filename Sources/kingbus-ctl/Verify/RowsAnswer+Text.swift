@@ -55,7 +55,7 @@ extension RowFindings {
 
     private var heading: String {
         switch rows.state {
-        case .reference: "the primary"
+        case .reference: rows.comparedAt == nil ? "the primary, not compared yet" : "the primary"
         case .comparing: "its first pass is running"
         case .equal, .notCompared: rows.text
         default: rows.text + (rows.age.map { ", last pass \($0)" } ?? "")

@@ -15,6 +15,7 @@ import NodeFailover
 import NodeOperations
 import NodePeers
 import NodeResources
+import NodeRows
 import NodeServing
 import NodeStatus
 import NodeUpstream
@@ -33,6 +34,7 @@ final class Node: Sendable {
     private let consensus: Consensus
     private let upstream: Upstream
     private let failover: Failover
+    private let rows: RowComparison
     private let mysql: MySQLService
     private let diskGuard: DiskGuard
     private let repair: Repair
@@ -127,6 +129,7 @@ final class Node: Sendable {
         failover = Failover(
             consensus: consensus, upstream: upstream, sealer: sealer, times: times, address: configuration.mysqlAdvertise,
             caFile: configuration.publicAuthority, hook: configuration.failoverHook, logger: logger)
+        rows = RowComparison(consensus: consensus, failover: failover, sealer: sealer, logger: logger)
         let upstream = upstream
         let reporter = Reloadable<Reporter?>(nil)
         self.reporter = reporter
@@ -150,7 +153,8 @@ final class Node: Sendable {
             identity: identity, priority: configuration.leaderPriority, zone: configuration.zone,
             addresses: ("\(configuration.peerAdvertise)", "\(configuration.mysqlAdvertise)", "\(configuration.adminAdvertise)"),
             reports: reports, log: log,
-            sealer: sealer, consensus: consensus, peers: peers, upstream: upstream, failover: failover, mysql: mysql, diskGuard: diskGuard,
+            sealer: sealer, consensus: consensus, peers: peers, upstream: upstream, failover: failover, comparison: rows, mysql: mysql,
+            diskGuard: diskGuard,
             limits: ports.budgets.reached, repairStatus: { [repair] in repair.status }, isRemoved: { [membership] in membership.isRemoved })
         observer.certificates.set((try? configuration.certificates()) ?? [])
         observer.sharedFiles.set(configuration.sharedFiles())
@@ -189,7 +193,7 @@ final class Node: Sendable {
         routes = AdminRoutes.make(
             status: status, metrics: metrics, probes: probes, log: log, sealer: sealer, consensus: consensus, peers: peers,
             upstream: upstream, failover: failover, mysql: mysql, archiveOpener: archiveOpener, archiver: archiver, observer: observer,
-            proposer: proposer, purger: purger, logger: logger)
+            proposer: proposer, purger: purger, comparison: rows, logger: logger)
     }
 
     /// The longest time that a stopping node waits until readers have the rest of their transaction.
@@ -352,6 +356,7 @@ final class Node: Sendable {
                 }
                 upstream.ingestTermChanged(term)
                 failover.wake()
+                rows.wake()
                 reporter.reportNow()
             }
             consensus.onSettingsChange = { [self] settings in
@@ -360,6 +365,7 @@ final class Node: Sendable {
                 peers.setFeatureLevel(settings.featureLevel)
                 upstream.settingsChanged(settings.upstream)
                 failover.settingsChanged(settings.failover)
+                rows.wake()
                 observer.serverChanges.announce()
                 // End the dumps of former primaries. They may have begun before another primary was chosen.
                 mysql.registry.closeDumps(of: Set(settings.failover.servers.filter { $0.standing == .left }.map(\.serverUUID)))
@@ -397,6 +403,7 @@ final class Node: Sendable {
                 changes.announce()
                 reporter.reportNow()
             })
+        rows.start()
         repairTask.withLock { task in
             task = Task { [repair, rewriter] in
                 async let rewriting: Void = rewriter.run()
@@ -463,6 +470,7 @@ final class Node: Sendable {
     private func shutDown() async {
         logger.info("stopping")
         ServiceManager.shared?.reportStop()
+        rows.stop()
         failover.stop()
         archiver.stop()
         diskGuard.stop()

@@ -26,7 +26,11 @@ import Testing
             { settings in
                 for uuid in [Self.db1, Self.db2, Self.db3] { settings.failover.rows[uuid].comparedAt = 9000 }
                 change(&settings.failover.rows)
-            }, seen: seen)
+            },
+            seen: { view in
+                for name in ServerSamples.names { view[name].facts?.grants = Grants(["GRANT ALL PRIVILEGES ON *.* TO `k`@`%`"]) }
+                seen(&view)
+            })
         overview.cluster.featureLevel = .nine
         return overview
     }
@@ -93,7 +97,7 @@ import Testing
             #expect(overview.alerts.isEmpty && answer(overview).servers[1].rows.state == state && answer(overview).result == .incomplete)
         }
         let noted = overview { $0[Self.db2].tally.missingObjects.append("trigger shop.audit") }
-        #expect(noted.alerts.isEmpty && answer(noted).servers[1].rows.state == .equal && answer(noted).servers[1].rows.ageSeconds == 1000)
+        #expect(noted.alerts.isEmpty && answer(noted).result == .equal && answer(noted).servers[1].rows.ageSeconds == 1000)
     }
 
     @Test func `the leader's report replaces the stored progress`() {

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import LogFormat
 import NodeAdmin
+import NodeBase
 import NodeConsensus
 import NodeRows
 import NodeStatus
@@ -26,7 +27,6 @@ struct RowsAPI: RowsBackend {
             }
             settings.failover.rows.requestPass()
         }
-        comparison.wake()
         return pass
     }
 
@@ -34,7 +34,6 @@ struct RowsAPI: RowsBackend {
         let policy = settings.policy
         if let problem = policy.problem { throw .badRequest(problem) }
         try await proposer.change { $0.failover.rows.changePolicy(to: policy) }
-        comparison.wake()
         return RowSettings(policy)
     }
 }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import LogFormat
+import NodeBase
 import NodeFailover
 import NodeRows
 
@@ -16,7 +17,7 @@ extension ServerOverview {
         let hasReplica = settings.servers.count > 1
         var answer = RowsAnswer()
         answer.enabled = record.policy.isOn && cluster.featureLevel >= .nine && hasReplica
-        answer.paused = !hasReplica ? "no replica is registered" : cluster.leader == nil ? "the cluster has no leader" : scope.pause
+        answer.paused = hasReplica ? pause : "no replica is registered"
         (answer.requested, answer.lastPass, answer.pass) = (record.isPassRequested, record.lastPassNumber, passStatus)
         answer.servers = settings.servers.map { server in
             let result = record[server.serverUUID]
@@ -30,6 +31,13 @@ extension ServerOverview {
         }
         answer.judge()
         return answer
+    }
+
+    /// Why nothing is compared now, as a clause.
+    private var pause: String? {
+        guard cluster.leader != nil else { return "the cluster has no leader" }
+        if let pause = scope.pause { return pause }
+        return cluster.failover.throttling == nil ? cluster.leaderReport?.rowPass?.problem : "flow control is throttling writes"
     }
 
     private var passStatus: RowPassStatus? {

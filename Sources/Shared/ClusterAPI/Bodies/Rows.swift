@@ -32,9 +32,12 @@ package struct RowsAnswer: APIObject {
     /// - Parameter since: an older result proves nothing, in seconds since 1970.
     package mutating func judge(since: UInt64 = 0) {
         let states = servers.map(\.rows)
-        let replicas = states.filter { $0.state != .reference }
-        let isProved = replicas.allSatisfy { $0.state == .equal && $0.reason == nil && $0.comparedAt ?? 0 >= since }
-        result = states.contains { $0.state == .differs } ? .differs : enabled && isProved && !replicas.isEmpty ? .equal : .incomplete
+        // The primary counts, too: the replicas may have been compared with a former one, from which it may differ.
+        let isProved = states.allSatisfy { rows in
+            [.equal, .reference].contains(rows.state) && rows.reason == nil && rows.unprovenTables == 0 && rows.acceptedTables == 0
+                && rows.comparedAt.map { $0 >= since } == true
+        }
+        result = states.contains { $0.state == .differs } ? .differs : enabled && isProved && states.count > 1 ? .equal : .incomplete
     }
 }
 
@@ -46,7 +49,7 @@ package struct RowPassStatus: APIObject {
     package var percent: UInt64
     @Field("The table that the leader is comparing. Null if unknown.")
     package var table: String?
-    @Field("The rows that the present leader has compared in this pass. Null if unknown.")
+    @Field("The rows that the pass has read on the primary. Null if unknown.")
     package var rows: UInt64?
 
     package init() {}
