@@ -57,6 +57,10 @@ extension ClusterSettings {
         if encryption != old.encryption {
             messages.append("the nodes \(encryption.isOn ? "encrypt" : "do not encrypt") the cluster log (encryption: \(encryption.mode))")
         }
+        if case let policy = failover.rows.policy, policy != old.failover.rows.policy {
+            let skipped = policy.skip.isEmpty ? "" : ", without \(policy.skip.joined(separator: ", "))"
+            messages.append("compare-rows was set to " + (policy.isOn ? "\(policy.percent)%\(skipped)" : "off"))
+        }
         if archive?.url != old.archive?.url {
             messages.append(archive.map { "the archive was set to \($0.url)" } ?? "the archive was disabled")
         }

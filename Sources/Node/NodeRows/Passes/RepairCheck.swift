@@ -66,8 +66,8 @@ final class RepairCheck {
             try writer.commit(about: server) { record in
                 guard record.lists(name, at: server) else { return true }
                 record.clear(name, at: server)
-                // Only a pass finds the tables that were not listed.
-                if record[server].hasUnlisted, record[server].differences.isEmpty, !isPrimary { record.isPassRequested = true }
+                // Only a pass finds the tables that were not listed, or proves that a filter has dropped nothing else.
+                if record[server].isMarked, record[server].differences.isEmpty, !isPrimary { record.isPassRequested = true }
                 return true
             }
         } else if let finding = findings.first, finding.differs, !isPrimary {
