@@ -81,8 +81,14 @@ import Testing
     @Test func `a filter raises the alert only after it has gone`() {
         let gone = overview { $0[Self.db3].hadFilter = true }
         #expect(alerts(gone).map(\.variant) == ["filter"] && answer(gone).result == .incomplete)
-        var present = overview({ $0[Self.db3].hadFilter = true }) { $0["db3"].facts?.channels[0].filters = ["replicate_ignore_db": "shop"] }
-        present.view.settings.servers[2].priority = 0
+        let present = ServerSamples.overview { settings in
+            var server = settings.failover.servers[2]
+            server.priority = 0
+            settings.register(server, at: 1)
+            settings.failover.rows[Self.db3].hadFilter = true
+        } seen: { view in
+            view["db3"].facts?.channels[0].filters = ["replicate_ignore_db": "shop"]
+        }
         #expect(present.alerts.isEmpty && present.answer.servers[2].rows?.state == .filtered)
     }
 
