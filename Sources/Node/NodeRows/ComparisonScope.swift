@@ -5,8 +5,6 @@ import NodeFailover
 
 /// Whether rows can be compared now, and on which servers. Any node can find that out from its own polls.
 package struct ComparisonScope {
-    /// A replica that lags this much gets a later pass.
-    static let maxLagSeconds: UInt64 = 600
     /// With a lower `max_user_connections`, the comparison could take a connection that a failover needs.
     private static let minUserConnections: UInt64 = 20
 
@@ -50,8 +48,8 @@ package struct ComparisonScope {
     private func reasonInReplication(of server: RegisteredServer, _ facts: ObservedServer) -> String? {
         guard facts.filters.isEmpty else { return "it has a replication filter" }
         guard let channel = facts.channel, channel.isApplying else { return "its applier is not running" }
-        guard max(view[server.name].progress.behindSeconds, channel.delaySeconds) < Self.maxLagSeconds else {
-            return "it lags by more than \(Self.maxLagSeconds / 60) minutes"
+        guard max(view[server.name].progress.behindSeconds, channel.delaySeconds) < Round.maxLagSeconds else {
+            return "it lags by more than \(Round.maxLagSeconds / 60) minutes"
         }
         // Their rows are not in the log, and may yet be rolled back. A replica that reads from the primary can be ahead of the log.
         let unlogged = facts.executed.subtracting(view.log)

@@ -9,8 +9,10 @@ package enum RowChecksum {
     package enum Form: Hashable, Sendable {
         /// An exact number, without the zeros of ZEROFILL.
         case number
-        /// The text that the server prints, which has no comma: a time or a floating-point number.
+        /// The text that the server prints for a time.
         case printed
+        /// The same for a FLOAT or a DOUBLE, without the sign of zero. A SQL dump loses that.
+        case floatingPoint
         /// The stored bytes of a string with a small limit.
         case short
         /// A hash of the stored bytes. They are never copied, so they may exceed `max_allowed_packet`.
@@ -22,6 +24,7 @@ package enum RowChecksum {
         switch form {
         case .number: "IFNULL(\(expression) + 0, 'N')"
         case .printed: "IFNULL(CONCAT(\(expression)), 'N')"
+        case .floatingPoint: "IF(\(expression) = 0, '0', IFNULL(CONCAT(\(expression)), 'N'))"
         case .short: "IFNULL(LENGTH(\(expression)), 'N'), CAST(\(expression) AS BINARY)"
         case .long: "IFNULL(SHA2(\(expression), 256), 'N')"
         }

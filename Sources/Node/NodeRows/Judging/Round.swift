@@ -35,8 +35,9 @@ struct Round {
     /// The server or the log that the round waits for.
     enum Stage { case primary, replica, primaryAgain, log }
 
-    /// Longer than a replica may lag.
-    private static let maxWaitMilliseconds: UInt64 = (ComparisonScope.maxLagSeconds + 60) * 1000
+    /// A replica that lags this much gets a later pass.
+    static let maxLagSeconds: UInt64 = 600
+    private static let maxWaitMilliseconds: UInt64 = (maxLagSeconds + 60) * 1000
 
     private let subject: Subject
     private let parties: Parties

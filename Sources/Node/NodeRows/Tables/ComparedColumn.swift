@@ -70,14 +70,15 @@ struct ComparedColumn: Hashable {
         let form: RowChecksum.Form =
             switch kind {
             case .integer, .decimal, .numbered: .number
-            case .time, .floatingPoint: .printed
+            case .time: .printed
+            case .floatingPoint: .floatingPoint
             case .string, .labelled: isShort ? .short : .long
             case .json, .large: .long
             }
         return RowChecksum.value(quoted, as: form)
     }
 
-    /// Whether equal values of both columns have the same hash. The limit of a string and the width of an integer may differ.
+    /// Whether equal values of both columns have the same hash. The limit of a string and the display width of an integer may differ.
     func isComparable(with other: ComparedColumn) -> Bool {
         let printsByType = [.decimal, .time, .floatingPoint].contains(kind) || type == "binary"
         return type == other.type && charset == other.charset && fullType.contains(" unsigned") == other.fullType.contains(" unsigned")

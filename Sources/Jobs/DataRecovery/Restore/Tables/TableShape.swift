@@ -49,7 +49,7 @@ struct TableShape {
         var compared: String { kind == .float ? copied : kind == .json ? "CAST(CAST(\(quoted) AS CHAR) AS JSON)" : quoted }
 
         /// How it enters a checksum.
-        var form: RowChecksum.Form { kind == .number ? .number : kind == .float || kind == .time ? .printed : .long }
+        var form: RowChecksum.Form { kind == .number ? .number : kind == .float ? .floatingPoint : kind == .time ? .printed : .long }
 
         /// The condition that it has the same value in the restored row `r` as a column of the same type in the row `p`.
         func isSame(as present: String) -> String {
