@@ -16,14 +16,14 @@ final class ComparisonLoop {
         var policy: RowRecord.Policy
         var passNumber: UInt64?
         var members: [String]
-        /// The replicas that can be compared, with ``ComparisonScope/isStrict(_:)``.
+        /// The replicas that are read, with ``ComparisonScope/isStrict(_:)``.
         var replicas: [String: Bool]
     }
 
     /// How often the cursor is committed. A new leader repeats the work since then.
     private static let saveMilliseconds: UInt64 = 600_000
     private static let repairMilliseconds: UInt64 = 60_000
-    /// The oldest polls by which the work goes on. It also limits a rest, so that connections close soon after a pause begins.
+    /// How often the scope is checked, also during a rest, so that connections close soon after a pause begins.
     private static let scopeMilliseconds: UInt64 = 200
     private static let idleMilliseconds: UInt64 = 1000
 
@@ -34,7 +34,10 @@ final class ComparisonLoop {
     private var scope: (value: ComparisonScope, until: MonotonicTime)?
     private var setting: Setting?
     private var pass: ComparisonPass?
-    private var repairs: (check: RepairCheck, startedAt: MonotonicTime)?
+    private var repairs: RepairCheck?
+    private var resting: [RepairCheck.Subject: MonotonicTime] = [:]
+    /// The last pass before which the listed differences were checked.
+    private var checkedPass: UInt64?
     private var checkpoint: (passNumber: UInt64, value: ComparisonPass.Checkpoint)?
     private var nextSave = MonotonicTime.inMilliseconds(ComparisonLoop.saveMilliseconds)
     private var nextRepairs = MonotonicTime.now
@@ -82,6 +85,8 @@ final class ComparisonLoop {
                     schedule.recordTrouble(at: server.serverUUID, in: record, at: now)
                 }
             }
+            // The check of repairs may be what fails, and must not keep the pass from going on.
+            if repairs != nil { endRepairs() }
             notBefore = .inMilliseconds(Self.idleMilliseconds)
             return suspend(for: Self.idleMilliseconds)
         }
@@ -106,7 +111,10 @@ final class ComparisonLoop {
             try perform(action, on: record, writer)
             return true
         }
-        let strictness = Dictionary(replicas.map { ($0.serverUUID, scope.isStrict($0)) }) { first, _ in first }
+        let read = replicas.filter {
+            members.contains($0.serverUUID) || record[$0.serverUUID].differs || record[primary.serverUUID].differs
+        }
+        let strictness = Dictionary(read.map { ($0.serverUUID, scope.isStrict($0)) }) { first, _ in first }
         let wanted = Setting(
             step: writer.step, policy: record.policy, passNumber: record.pass?.number, members: members, replicas: strictness)
         if wanted != setting {
@@ -124,16 +132,20 @@ final class ComparisonLoop {
                 number: stored.number, from: startingPoint(of: stored), primary: server(primary, record.policy),
                 replicas: replicas.filter { members.contains($0.serverUUID) }.map(parties), writer: writer)
         }
-        if repairs == nil, .now >= nextRepairs {
+        // A pass begins with that check, which makes room in the lists, and finds the tables that are gone.
+        let precedesPass = pass?.checkpoint == ComparisonPass.Checkpoint() && checkedPass != record.pass?.number
+        if repairs == nil, precedesPass || .now >= nextRepairs {
             var all: [String: Round.Parties?] = [:]
             for other in scope.view.settings.servers where other.name != primary.name {
                 all[other.serverUUID] = .some(replicas.contains(other) ? parties(of: other) : nil)
             }
-            repairs = (RepairCheck(primary: server(primary, record.policy), replicas: all, writer: writer), .now)
-            nextRepairs = .inMilliseconds(Self.repairMilliseconds)
+            repairs = RepairCheck(
+                primary: server(primary, record.policy), replicas: all, resting: resting, precedesPass: precedesPass, writer: writer)
         }
         guard pass != nil || repairs != nil else { return nil }
+        if let pass, progress == nil { show(pass) }
         let hasRepaired = try advanceRepairs()
+        guard !precedesPass else { return hasRepaired }
         return try advancePass(record.pass?.number, primary: primary.serverUUID, writer) || hasRepaired
     }
 
@@ -169,25 +181,35 @@ final class ComparisonLoop {
     }
 
     private func advanceRepairs() throws -> Bool {
-        guard let (check, startedAt) = repairs else { return false }
-        guard check.isDone else { return try check.advance() }
-        // A check that must scan a table leaves at least as much time to the pass.
-        nextRepairs = max(nextRepairs, .inMilliseconds(UInt64(MonotonicTime.now.seconds(since: startedAt) * 1000)))
-        repairs = nil
+        guard let repairs else { return false }
+        guard repairs.isDone else { return try repairs.advance() }
+        endRepairs()
         return true
+    }
+
+    private func endRepairs() {
+        if repairs?.precedesPass == true { checkedPass = setting?.passNumber }
+        (resting, nextRepairs, repairs) = (repairs?.resting ?? [:], .inMilliseconds(Self.repairMilliseconds), nil)
+    }
+
+    private func show(_ pass: ComparisonPass) {
+        let (percent, table, rows) = pass.progress
+        progress = RowComparison.Progress(percent: percent, table: table, rows: rows)
     }
 
     private func advancePass(_ number: UInt64?, primary: String, _ writer: FindingWriter) throws -> Bool {
         guard let pass, let number else { return false }
-        if progress == nil { progress = pass.progress }
         let hasWorked = try pass.advance()
         let (reached, problem) = (pass.checkpoint, progress?.problem)
-        progress = pass.progress
+        show(pass)
         if reached == checkpoint?.value { progress?.problem = problem } else { schedule.recordProgress() }
         if pass.isDone {
-            let now = UnixTime.now.seconds
+            let (now, gone) = (UnixTime.now.seconds, RepairCheck.goneTables(beforePass: number, writer))
             try writer.commit { record in
                 guard record.pass?.number == number else { return false }
+                for subject in gone where subject.server != primary && record.pass?.servers[subject.server] != nil {
+                    record.clear(subject.table, at: subject.server)
+                }
                 record.endPass(with: reached.tallies, primary: primary, at: now)
                 return true
             }

@@ -79,12 +79,13 @@ extension IntegrationTests {
 
             func contains(_ gtids: GTIDSet) -> Bool { gtids.isSubset(of: executed) }
 
-            func read(after mark: LogMark, into evidence: inout LogEvidence) throws {
+            func read(from mark: LogMark, to end: LogMark, into evidence: inout LogEvidence) throws -> LogMark? {
                 let bytes = bytes
                 var cursor = EventCursor(bytes.span.bytes)
                 while !isBlind, let header = try cursor.next() {
                     if cursor.start == 0 || cursor.start >= mark.offset { try evidence.add(cursor.event, header: header, checksum: .crc32) }
                 }
+                return nil
             }
         }
 
@@ -171,8 +172,18 @@ extension IntegrationTests {
                 try replica.query("START REPLICA SQL_THREAD")
                 #expect(try pair.advance(&round) == [])
 
+                // The log has a whole row that the replica lacks. That settles nothing while its applier may yet stop at it.
+                for statement in ["SET sql_log_bin = 0", "DELETE FROM standby"] { try replica.query(statement) }
+                round = try pair.round(about: ["1"], of: "standby")
+                #expect(try pair.advance(&round, to: .primaryAgain) == nil)
+                try replica.query("STOP REPLICA SQL_THREAD")
+                try writer.query("UPDATE standby SET note = 10")
+                #expect(try pair.advance(&round, to: .applier) == nil && round.advance() == nil)
+                for statement in ["INSERT INTO standby VALUES (1, 9, 9)", "START REPLICA SQL_THREAD"] { try replica.query(statement) }
+                #expect(try pair.advance(&round) == [])
+
                 // A row that really differs is found, although its neighbour changes meanwhile.
-                for statement in ["SET sql_log_bin = 0", "UPDATE switches SET note = 1 WHERE id = 2"] { try replica.query(statement) }
+                try replica.query("UPDATE switches SET note = 1 WHERE id = 2")
                 round = try pair.round(about: ["2"], of: "switches")
                 try writer.query(Self.toggle)
                 #expect(try pair.advance(&round) == [.differs(.changed)])
@@ -192,14 +203,14 @@ extension IntegrationTests {
             try await pair.primary.execute("UPDATE race.pages SET n = 1 WHERE id BETWEEN 2000 AND 2200")
             try await onThread {
                 let (parties, name) = (try pair.parties(), TableName(database: "race", table: "pages"))
-                let first = TableComparison(of: name, .rows(engine: "InnoDB"), primary: parties.primary, replicas: [parties])
+                let first = TableComparison(of: name, .rows(after: nil), primary: parties.primary, replicas: [parties])
                 try pair.until { try !first.advance() && first.rowCount == 30000 }
                 let position = try #require(first.position)
                 #expect(!first.isDone && first.doubtCount == 203 && (1..<2000).contains(Int(position.key[0]) ?? 0))
 
                 try pair.connect(to: pair.replica).query("START REPLICA SQL_THREAD")
                 let next = TableComparison(
-                    of: name, .rows(engine: "InnoDB", after: position), primary: parties.primary, replicas: [parties])
+                    of: name, .rows(after: position), primary: parties.primary, replicas: [parties])
                 try pair.until { try !next.advance() && next.isDone }
                 #expect(next.rowCount == 30000 - UInt64(position.key[0])!)
                 #expect(next.findings.map(\.finding.firstKeys?.texts) == [["missing (id=3000)", "missing (id=29000)"]])

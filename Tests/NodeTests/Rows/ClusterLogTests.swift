@@ -26,7 +26,8 @@ import Testing
             name: TableName(database: "shop", table: "notes"), columns: [id, text],
             keys: [TableKey(index: "PRIMARY", parts: [TableKey.Part(column: id, isDescending: false)])])
         var evidence = LogEvidence(about: [["1"], ["-2"]], of: table, ancestors: [:])
-        try log.read(after: mark, into: &evidence)
+        var next: LogMark? = mark
+        while let start = next { next = try log.read(from: start, to: log.end, into: &evidence) }
         return [evidence.trace(of: ["1"]), evidence.trace(of: ["-2"])]
     }
 
@@ -65,7 +66,7 @@ import Testing
         #expect(try mark.executed.isEmpty && traces(after: mark) == [.rewritten, .untouched])
     }
 
-    @Test(arguments: [3, 700_000]) func `large and compressed rows are read`(bytes: Int) throws {
+    @Test(arguments: [3, 700_000, 5 << 20]) func `large and compressed rows are read`(bytes: Int) throws {
         let mark = log.end
         try fixture.append(file.compressedTransaction(9, of: insertion(-2, bytes: bytes, checksum: .none).flatMap(\.self)))
         #expect(try traces(after: mark) == [.untouched, .rewritten])
@@ -94,7 +95,7 @@ import Testing
         let first = log.end
         try fixture.roll()
         fixture.purgeAllButLastSegment()
-        #expect(try traces(after: first) == [.touched, .touched])
+        #expect(throws: LogError.self) { try traces(after: first) }
         let second = log.end
         try fixture.append(Array(transaction(insertion(1)).dropLast()), chunk: .begin)
         try fixture.abort()

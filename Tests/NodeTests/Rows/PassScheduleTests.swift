@@ -51,7 +51,22 @@ import Testing
         #expect(decide(at: 600, "b") == .drop(["c"]) && decide(at: 600, "b") == .run(["b"]))
         endPass(at: 610)
         #expect(record["c"].comparedAt == nil && decide(at: 620, "b", "c") == .idle)
-        #expect(decide(at: 660, "b", "c") == .begin(["a", "c"], startedAt: 660))
+        #expect(decide(at: 1200, "b", "c") == .begin(["a", "c"], startedAt: 1200))
+    }
+
+    @Test func `a long pass waits for its only replica until another one needs a pass`() {
+        _ = decide(at: 0, "b")
+        #expect(decide(at: Self.day) == .idle && decide(at: 3 * Self.day) == .idle && decide(at: 3 * Self.day + 1, "b") == .run(["b"]))
+        #expect(decide(at: 4 * Self.day, "c") == .idle && decide(at: 5 * Self.day, "c") == .drop(["b"]))
+    }
+
+    @Test func `what was unproven before a promotion, or may hide an unlisted table, proves nothing`() {
+        var unproven = RowRecord.Tally()
+        unproven.unproven.append("shop.log: reads on b time out")
+        (record["b"].hasUnlisted, record["c"].hadFilter) = (true, true)
+        record.beginPass(with: ["a", "b", "c"], at: 0)
+        endPass(at: 1, ["a": unproven])
+        #expect(record["b"].hasUnlisted && record["c"].hadFilter && record["c"].tally == unproven)
     }
 
     @Test func `a replica whose connection keeps failing leaves the pass, unless the pass moves on`() {

@@ -10,8 +10,10 @@ protocol ComparisonLog {
     var end: LogMark { get }
     /// Whether the log has these transactions.
     func contains(_ gtids: GTIDSet) -> Bool
-    /// Passes the events after a mark to `evidence`, beginning with their FORMAT_DESCRIPTION.
-    func read(after mark: LogMark, into evidence: inout LogEvidence) throws
+    /// Passes the first events between two marks to `evidence`, beginning with their FORMAT_DESCRIPTION.
+    ///
+    /// - Returns: where the next call continues; nil if no event is left.
+    func read(from start: LogMark, to end: LogMark, into evidence: inout LogEvidence) throws -> LogMark?
 }
 
 /// A place between two transactions of a ``ComparisonLog``.
@@ -24,6 +26,10 @@ struct LogMark {
 
 /// Reads the cluster log of this node. Its reads block on the disk.
 struct ClusterLog: ComparisonLog {
+    /// Minutes of the log can be gigabytes. They are read in steps, so that the comparison can rest and stop in between.
+    private static let stepBytes: UInt64 = 4 << 20
+    private static let purged = LogError(.io, file: "", "a part of the cluster log was purged")
+
     let committed: CommittedLog
     let catalog: SegmentCatalog
 
@@ -36,28 +42,27 @@ struct ClusterLog: ComparisonLog {
 
     func contains(_ gtids: GTIDSet) -> Bool { committed.contains(gtids) }
 
-    func read(after mark: LogMark, into evidence: inout LogEvidence) throws {
-        let last = committed.visibleIndex
-        guard mark.index <= last else { return }
-        guard var segment = catalog.segment(beginningWith: mark.segment) else { return evidence.addUnknown() }
-        var reader = SegmentReader(segment: segment, at: mark.offset, index: mark.index)
-        while true {
-            let format = segment.formatDescription
-            if !format.isEmpty {
-                try evidence.add(format.span.bytes, header: EventHeader(decoding: format.span.bytes), checksum: segment.checksum)
-            }
-            while !evidence.isFinal, let entry = try reader.nextEntry(through: last) {
-                // The rows before an abort were never committed.
-                if entry.kind == .abort { evidence.addUnknown() }
-                guard entry.kind == .events else { continue }
-                while try reader.verifyPayload() > 0 {}
-                while reader.payloadRemaining > 0 { try reader.passEvent(to: &evidence) }
-            }
-            guard !evidence.isFinal, let next = catalog.segment(after: segment), next.firstIndex <= last else { return }
-            guard segment.isFollowed(by: next) else { return evidence.addUnknown() }
-            segment = next
-            reader = SegmentReader(segment: next)
+    func read(from start: LogMark, to end: LogMark, into evidence: inout LogEvidence) throws -> LogMark? {
+        let last = min(committed.visibleIndex, end.index - 1)
+        guard start.index <= last else { return nil }
+        guard let segment = catalog.segment(beginningWith: start.segment) else { throw Self.purged }
+        if case let format = segment.formatDescription, !format.isEmpty, start.index == segment.firstIndex || !evidence.knowsFormat {
+            try evidence.add(format.span.bytes, header: EventHeader(decoding: format.span.bytes), checksum: segment.checksum)
         }
+        var (reader, next) = (SegmentReader(segment: segment, at: start.offset, index: start.index), start)
+        while !evidence.isFinal, let entry = try reader.nextEntry(through: last) {
+            (next.index, next.offset) = (entry.index, reader.entryOffset)
+            guard next.offset - start.offset < Self.stepBytes else { return next }
+            // The rows before an abort were never committed.
+            if entry.kind == .abort { evidence.addUnknown() }
+            guard entry.kind == .events else { continue }
+            while try reader.verifyPayload() > 0 {}
+            while reader.payloadRemaining > 0 { try reader.passEvent(to: &evidence) }
+        }
+        guard !evidence.isFinal, let later = catalog.segment(after: segment), later.firstIndex <= last else { return nil }
+        guard segment.isFollowed(by: later) else { throw Self.purged }
+        (next.segment, next.index, next.offset) = (later.firstIndex, later.firstIndex, later.firstEntryOffset)
+        return next
     }
 }
 

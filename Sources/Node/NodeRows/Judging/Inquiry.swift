@@ -69,9 +69,9 @@ struct Inquiry {
             waiting.removeFirst(asked.count)
             round = Round(about: asked.map(\.key), of: subject, parties)
         }
-        let stage = round?.stage
+        let stepCount = round?.stepCount
         do {
-            guard let judged = try round?.advance() else { return round?.stage != stage }
+            guard let judged = try round?.advance() else { return round?.stepCount != stepCount }
             for (key, verdict, hash) in judged where !isFull && !differences.contains(where: { $0.key == key }) {
                 if case .differs(let kind) = verdict { differences.append(Difference(key: key, kind: kind, replicaHash: hash)) }
             }

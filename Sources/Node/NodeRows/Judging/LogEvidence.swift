@@ -51,6 +51,9 @@ struct LogEvidence {
     /// Whether further events cannot change the evidence.
     var isFinal: Bool { isOpaque }
 
+    /// Whether it has had a FORMAT_DESCRIPTION.
+    var knowsFormat: Bool { decoder != nil }
+
     func trace(of key: RowKey) -> Trace { isOpaque ? .touched : traces[logged(key)] ?? .untouched }
 
     /// Records that something has happened whose effect is not known.
@@ -140,7 +143,8 @@ struct LogEvidence {
     /// Row events have CHAR and BINARY without their padding.
     private static func normalized(_ bytes: [UInt8], of column: ComparedColumn) -> [UInt8] {
         guard column.type == "char" || column.type == "binary" else { return bytes }
-        return Array(bytes.prefix((bytes.lastIndex { $0 != 0 && $0 != UInt8(ascii: " ") } ?? -1) + 1))
+        let padding: [UInt8] = column.type == "binary" ? [0] : [0, UInt8(ascii: " ")]
+        return Array(bytes.prefix((bytes.lastIndex { !padding.contains($0) } ?? -1) + 1))
     }
 
     private func logged(_ values: RowKey) -> LoggedKey {

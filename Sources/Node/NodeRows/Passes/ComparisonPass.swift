@@ -65,12 +65,13 @@ final class ComparisonPass {
 
     private var tables: [TableComparison] { open.compactMap { if case .table(let table, _) = $0 { table } else { nil } } }
 
-    var progress: RowComparison.Progress {
+    /// An estimate of the work that is done, the table that is being read, and the rows that were read.
+    var progress: (percent: UInt64, table: TableName?, rows: UInt64) {
         let rows = tables.reduce(counted.cursor.rowCount) { $0 + $1.rowCount }
         let done = rows + counted.cursor.tableCount * Self.rowsForTable
         // Each table is visited twice.
         let total = estimate.map { $0.rows + 2 * $0.tables * Self.rowsForTable } ?? .max
-        return RowComparison.Progress(percent: min(99, 100 * done / max(1, total)), table: tables.last?.name, rows: rows)
+        return (min(99, 100 * done / max(1, total)), tables.last?.name, rows)
     }
 
     /// Takes a step, and returns false if it only waits for a server. After an error, this pass must not be used again.
@@ -115,7 +116,7 @@ final class ComparisonPass {
             guard engine != "MEMORY", name != Self.checksumsTable, !policy.skips(name) else { return }
             let isResumed = name == TableName(database: cursor.database, table: cursor.table)
             let goal: TableComparison.Goal =
-                cursor.isAtRows ? .rows(engine: engine, after: isResumed ? cursor.position : nil) : .definitions
+                cursor.isAtRows ? .rows(after: isResumed ? cursor.position : nil) : .definitions
             open.append(
                 .table(TableComparison(of: name, goal, primary: primary, replicas: replicas), earlier: isResumed ? cursor.unequal : [:]))
         }
@@ -169,11 +170,17 @@ final class ComparisonPass {
         switch work {
         case .objects(let objects):
             guard objects.isDone else { return false }
+            for parties in replicas {
+                let subject = objects.database.isEmpty ? "the accounts" : "the objects of \(objects.database)"
+                guard let reason = objects.unproven else { break }
+                counted.tallies[parties.replica.serverUUID, default: RowRecord.Tally()].unproven.append("\(subject): \(reason)")
+            }
             for (server, missing) in objects.missing {
                 for object in missing { counted.tallies[server, default: RowRecord.Tally()].missingObjects.append(object) }
             }
         case .table(let table, let earlier):
             guard table.isDone else { return false }
+            guard !table.isGone else { return true }
             if counted.cursor.isAtRows {
                 for (server, finding) in table.findings { try count(finding, earlier: earlier[server], of: table.name, at: server) }
             } else {

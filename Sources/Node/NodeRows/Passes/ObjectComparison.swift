@@ -3,12 +3,18 @@ import Common
 /// Finds the triggers, routines, events and views of one database, or the accounts, that replicas lack. They have no rows, so a missing
 /// one is only a note.
 final class ObjectComparison {
+    /// After this many failures, the pass goes on to the tables.
+    private static let maxFailures = 3
+
     /// Empty for the accounts.
     let database: String
     private let primary: ComparedServer
     private let replicas: [Round.Parties]
     /// Nil until the objects are listed.
     private var inquiries: [Inquiry]?
+    private var failureCount = 0
+    /// Why the objects could not be compared, as a clause; nil if they could.
+    private(set) var unproven: String?
 
     init(in database: String, primary: ComparedServer, replicas: [Round.Parties]) {
         (self.database, self.primary, self.replicas) = (database, primary, replicas)
@@ -37,8 +43,9 @@ final class ObjectComparison {
             return hasWorked
         } catch {
             if case .lost = error { throw error }
-            // A view with a missing table can make the listing fail. That must not keep the rows from being compared.
-            inquiries = []
+            failureCount += 1
+            inquiries = failureCount < Self.maxFailures ? nil : []
+            if inquiries != nil { unproven = error.cause.reason }
             return true
         }
     }

@@ -31,19 +31,20 @@ struct PassSchedule {
     /// Servers are registered one after another. A pass that is younger than this begins again for a new one.
     private static let youngSeconds: UInt64 = 600
     /// A pass waits for a server as long as the pass has run, because that is what repeating it costs; but within these limits.
-    private static let waitSeconds: ClosedRange<UInt64> = 15...600
-    /// After a server has left a pass, no pass begins for it during this time, unless it is requested.
+    private static let waitSeconds: ClosedRange<UInt64> = 15...43_200
+    /// After a server has left a pass, no pass begins for it for as long as that pass had run, and at least this long, unless it is requested.
     private static let retrySeconds: UInt64 = 60
 
     /// The time at which each server that the pass waits for leaves it.
     private var deadlines: [String: UInt64] = [:]
     /// Of these, the servers whose connection has failed. They look comparable, so only progress shows that they are back.
     private var failing: Set<String> = []
-    private var droppedAt: [String: UInt64] = [:]
+    /// Until when no pass begins for a server that has left one.
+    private var retryAt: [String: UInt64] = [:]
 
     /// Whether a server was never compared, or too long ago.
     static func isDue(_ server: String, in record: RowRecord, at now: UInt64, after seconds: UInt64 = intervalSeconds) -> Bool {
-        record[server].comparedAt.map { now >= $0 + seconds } ?? true
+        record[server].comparedAt.map { now - min(now, $0) >= seconds } ?? true
     }
 
     /// Records that a replica's connection has failed.
@@ -62,8 +63,8 @@ struct PassSchedule {
 
     /// - Parameter replicas: those that can be compared now.
     mutating func decide(_ record: RowRecord, primary: String, replicas: [String], at now: UInt64) -> Action {
-        droppedAt = droppedAt.filter { now < $0.value + Self.retrySeconds }
-        let ready = replicas.filter { droppedAt[$0] == nil }
+        retryAt = retryAt.filter { now < $0.value }
+        let ready = replicas.filter { retryAt[$0] == nil }
         guard let pass = record.pass, pass.servers[primary] != nil else {
             (deadlines, failing) = ([:], [])
             // A pass that began without the present primary says nothing about it.
@@ -80,14 +81,18 @@ struct PassSchedule {
         let absent = members.filter { !replicas.contains($0) }
         deadlines = deadlines.filter { absent.contains($0.key) || failing.contains($0.key) }
         for server in absent { beginWaiting(for: server, in: record, at: now) }
-        let late = members.filter { deadlines[$0].map { now >= $0 } == true }
-        guard late.isEmpty else {
-            for server in late { (deadlines[server], droppedAt[server]) = (nil, now) }
+        let (late, age) = (members.filter { deadlines[$0].map { now >= $0 } == true }, now - min(now, pass.startedAt))
+        // Days of work are not given up for a replica's nightly backup, unless another replica waits for a pass.
+        let isAwaited =
+            record.isPassRequested || ready.contains { !late.contains($0) && (members.contains($0) || Self.isDue($0, in: record, at: now)) }
+        if !late.isEmpty, isAwaited || age < Self.youngSeconds {
+            let retry = now + min(max(age, Self.retrySeconds), Self.waitSeconds.upperBound)
+            for server in late { (deadlines[server], retryAt[server]) = (nil, retry) }
             return .drop(late)
         }
         guard absent.isEmpty else { return .idle }
         let new = ready.filter { pass.servers[$0] == nil && record[$0].comparedAt == nil }
-        return new.isEmpty || now >= pass.startedAt + Self.youngSeconds
+        return new.isEmpty || age >= Self.youngSeconds
             ? .run(members) : .begin([primary] + members + new, startedAt: pass.startedAt)
     }
 }

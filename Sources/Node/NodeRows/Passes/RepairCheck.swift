@@ -3,40 +3,68 @@ import LogFormat
 import NodeBase
 
 /// Finds out whether the listed differences are repaired. It judges a table's stored keys, and scans the table only once they agree.
+///
+/// A table that the primary no longer has may have been renamed, with its gap. So its difference stays until a whole pass has read all tables.
 final class RepairCheck {
-    /// A difference of a server, and the replicas that are compared with the primary to check it.
-    struct Item {
-        let serverUUID: String
-        let difference: RowRecord.Difference
+    /// A table of the server with a `server_uuid`.
+    struct Subject: Hashable {
+        let server: String
+        let table: TableName
+    }
+
+    private struct Item {
+        let subject: Subject
+        /// Nil for an accepted table, which is only forgotten once it is gone.
+        let difference: RowRecord.Difference?
+        /// The replicas that are compared with the primary to check it.
         let replicas: [Round.Parties]
     }
 
+    /// A scan that has not cleared its table is repeated after so many times its duration, unless it has found other keys to watch.
+    private static let restFactor = 10.0
+
+    /// Whether the present pass waits for this check, and has read nothing yet.
+    let precedesPass: Bool
     private let primary: ComparedServer
     private let writer: FindingWriter
     private var items: ArraySlice<Item>
-    private var comparison: TableComparison?
+    private var current: (table: TableComparison, startedAt: MonotonicTime)?
+    /// The tables that are left out until a time. The next check takes them over.
+    private(set) var resting: [Subject: MonotonicTime]
 
     /// - Parameter replicas: all registered ones by their `server_uuid`, with nil for one that cannot be compared now.
-    init(primary: ComparedServer, replicas: [String: Round.Parties?], writer: FindingWriter) {
-        (self.primary, self.writer) = (primary, writer)
-        let record = writer.record
+    init(
+        primary: ComparedServer, replicas: [String: Round.Parties?], resting: [Subject: MonotonicTime], precedesPass: Bool,
+        writer: FindingWriter
+    ) {
+        (self.primary, self.writer, self.precedesPass) = (primary, writer, precedesPass)
+        let (record, resting) = (writer.record, resting.filter { .now < $0.value })
         var all: [Item] = []
         for case (let server, let parties?) in replicas {
             for difference in record[server].differences where !record.mayDiffer(primary.serverUUID, in: difference.table) {
-                all.append(Item(serverUUID: server, difference: difference, replicas: [parties]))
+                all.append(Item(subject: Subject(server: server, table: difference.table), difference: difference, replicas: [parties]))
+            }
+            for table in precedesPass ? record[server].accepted : [] {
+                all.append(Item(subject: Subject(server: server, table: table), difference: nil, replicas: []))
             }
         }
         // A primary that was promoted with a difference is repaired once it agrees with every server that had the right rows.
         for difference in record[primary.serverUUID].differences {
-            let witnesses = replicas.filter { server, _ in
-                !record.mayDiffer(server, in: difference.table) && !record[server].hadFilter
-                    && !record[server].accepted.contains(difference.table)
-            }
+            let table = difference.table
+            let witnesses = replicas.filter { !record.mayDiffer($0.key, in: table) && !record[$0.key].accepted.contains(table) }
             let present = witnesses.values.compactMap(\.self)
             guard !present.isEmpty, present.count == witnesses.count else { continue }
-            all.append(Item(serverUUID: primary.serverUUID, difference: difference, replicas: present))
+            all.append(Item(subject: Subject(server: primary.serverUUID, table: table), difference: difference, replicas: present))
         }
-        items = all[...]
+        (items, self.resting) = (all.filter { resting[$0.subject] == nil || precedesPass }[...], resting)
+    }
+
+    /// The differences whose tables were gone before a pass began.
+    static func goneTables(beforePass number: UInt64, _ writer: FindingWriter) -> [Subject] {
+        writer.record.results.flatMap { server, result in
+            result.differences.filter { (writer.sealer.openRowKeys($0.sealedKeys) as TableFinding.Keys?)?.goneAfterPass ?? .max < number }
+                .map { Subject(server: server, table: $0.table) }
+        }
     }
 
     var isDone: Bool { items.isEmpty }
@@ -46,20 +74,47 @@ final class RepairCheck {
     /// - Throws: ``ComparisonFailure`` or ``FindingWriter/Refused``.
     func advance() throws -> Bool {
         guard let item = items.first else { return false }
-        let table =
-            comparison
-            ?? TableComparison(
-                of: item.difference.table, .repair(keys: writer.sealer.openRowKeys(item.difference.sealedKeys)), primary: primary,
-                replicas: item.replicas)
-        comparison = table
+        let keys: TableFinding.Keys? = item.difference.flatMap { writer.sealer.openRowKeys($0.sealedKeys) }
+        guard let (table, startedAt) = current else {
+            // The pass is about to scan a table that rests.
+            let isScanned = item.difference != nil && resting[item.subject] == nil
+            let goal: TableComparison.Goal = isScanned ? .repair(keys: keys) : .definitions
+            current = (TableComparison(of: item.subject.table, goal, primary: primary, replicas: isScanned ? item.replicas : []), .now)
+            return true
+        }
         guard table.isDone else { return try table.advance(mayScan: table.doubtCount < Inquiry.maxDoubts) }
-        (comparison, items) = (nil, items.dropFirst())
-        if !table.isUnrepaired { try record(table, for: item) }
+        (current, items) = (nil, items.dropFirst())
+        if table.isGone {
+            try recordGone(item, isKnown: keys?.goneAfterPass != nil)
+        } else if let difference = item.difference, !table.isUnrepaired, !table.findings.isEmpty,
+            try !record(table, at: item.subject.server, replacing: difference)
+        {
+            resting[item.subject] = .inMilliseconds(UInt64(MonotonicTime.now.seconds(since: startedAt) * Self.restFactor * 1000))
+        }
         return true
     }
 
-    private func record(_ table: TableComparison, for item: Item) throws(FindingWriter.Refused) {
-        let (server, name, isPrimary) = (item.serverUUID, table.name, item.serverUUID == primary.serverUUID)
+    /// Only an operator can tell whether a table that a primary with a difference lacks is still wanted.
+    private func recordGone(_ item: Item, isKnown: Bool) throws(FindingWriter.Refused) {
+        let (server, table, precedesPass) = (item.subject.server, item.subject.table, precedesPass)
+        guard var difference = item.difference else {
+            return try writer.commit(about: server) { record in
+                record[server].accepted.removeAll { $0 == table }
+                return true
+            }
+        }
+        guard !isKnown, server != primary.serverUUID else { return }
+        let lastPass = writer.record.lastPassNumber - (precedesPass ? 1 : 0)
+        difference.summary = "it differed before it was renamed or dropped, and a pass must compare all tables"
+        difference.sealedKeys = writer.sealer.sealRowKeys(TableFinding.Keys(signature: "", values: [], texts: [], goneAfterPass: lastPass))
+        try replace(difference, at: server, requestsPass: !precedesPass)
+    }
+
+    /// Records what a scan has found, and returns whether the next check can do without a scan.
+    private func record(_ table: TableComparison, at server: String, replacing old: RowRecord.Difference) throws(FindingWriter.Refused)
+        -> Bool
+    {
+        let (name, isPrimary, precedesPass) = (table.name, server == primary.serverUUID, precedesPass)
         let findings = table.findings.map(\.finding)
         // What only a replica has is ignored, unless it is the primary that lacked it.
         if findings.allSatisfy({ !$0.differs && $0.unproven == nil }), !(isPrimary && table.hasExtraColumns) {
@@ -67,17 +122,30 @@ final class RepairCheck {
                 guard record.lists(name, at: server) else { return true }
                 record.clear(name, at: server)
                 // Only a pass finds the tables that were not listed, or proves that a filter has dropped nothing else.
-                if record[server].isMarked, record[server].differences.isEmpty, !isPrimary { record.isPassRequested = true }
+                let needsPass = record[server].isMarked && record[server].differences.isEmpty && !isPrimary
+                if needsPass, !precedesPass { record.isPassRequested = true }
                 return true
             }
-        } else if let finding = findings.first, finding.differs, !isPrimary {
-            let difference = writer.difference(of: finding, in: name, isComplete: true)
-            // A table that is written all the time must not cause an entry of the log each minute.
-            guard difference.summary != item.difference.summary || !difference.sealedKeys.isEmpty else { return }
-            try writer.commit(about: server) { record in
-                if record.lists(name, at: server) { record.add(difference, at: server) }
-                return true
-            }
+            return true
+        }
+        guard !isPrimary, let finding = findings.first else { return false }
+        var new = old
+        if finding.differs {
+            new = writer.difference(of: finding, in: name, isComplete: true)
+        } else {
+            new.summary = "it differed, and its repair cannot be proved, because \(finding.unproven ?? "")"
+        }
+        let hasNewKeys = finding.firstKeys != nil
+        if hasNewKeys || new.summary != old.summary { try replace(new, at: server) }
+        return hasNewKeys
+    }
+
+    private func replace(_ difference: RowRecord.Difference, at server: String, requestsPass: Bool = false) throws(FindingWriter.Refused) {
+        try writer.commit(about: server) { record in
+            guard record.lists(difference.table, at: server) else { return true }
+            record.add(difference, at: server)
+            if requestsPass { record.isPassRequested = true }
+            return true
         }
     }
 }

@@ -7,7 +7,9 @@ extension RowRecord {
     ///
     /// If that holds for the present primary, it is no reference for the table: the complete replicas would look wrong, and those with the
     /// same gap would look repaired.
-    func mayDiffer(_ server: String, in table: TableName) -> Bool { self[server].hasUnlisted || lists(table, at: server) }
+    func mayDiffer(_ server: String, in table: TableName) -> Bool {
+        self[server].hasUnlisted || self[server].hadFilter || lists(table, at: server)
+    }
 
     /// Whether a server's differences name a table.
     func lists(_ table: TableName, at server: String) -> Bool { self[server].differences.contains { $0.table == table } }
@@ -43,10 +45,14 @@ extension RowRecord {
         for server in pass.map({ Array($0.servers.keys) }) ?? [] {
             self[server].comparedAt = time
             guard server != primary else { continue }
-            let tally = tallies[server] ?? Tally()
+            var tally = tallies[server] ?? Tally()
+            // A primary that was promoted during the pass has no reference for what was unproven at it before.
+            for line in tallies[primary]?.unproven.lines ?? [] where !tally.unproven.lines.contains(line) { tally.unproven.append(line) }
+            // An unlisted table may have become unproven, or have been renamed to a name that the pass had left behind.
+            let mayHideUnlisted = tally.unproven.count > self[server].tally.unproven.count || isPassRequested
             self[server].tally = tally
             guard !self[primary].isMarked else { continue }
-            self[server].hasUnlisted = tally.unlisted > 0
+            self[server].hasUnlisted = tally.unlisted > 0 || self[server].hasUnlisted && mayHideUnlisted
             // A filter can have dropped anything, so everything must be proved.
             if !self[server].differs, tally == Tally() { self[server].hadFilter = false }
         }

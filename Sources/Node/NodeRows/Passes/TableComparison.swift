@@ -10,7 +10,7 @@ final class TableComparison {
     enum Goal: Equatable {
         case definitions
         /// - Parameter after: where an earlier scan has ended.
-        case rows(engine: String, after: Position? = nil)
+        case rows(after: Position?)
         /// Whether a difference is repaired. The table is scanned only if the keys of that difference agree.
         case repair(keys: TableFinding.Keys?)
     }
@@ -33,7 +33,7 @@ final class TableComparison {
         var hasEnded = false
     }
 
-    /// The definitions are read again so often, and so many reads in a row may time out.
+    /// A table is unproven after its definitions were read this many more times, or after this many timeouts in a row.
     private static let maxReloads = 3, maxTimeouts = 8
 
     let name: TableName
@@ -50,12 +50,14 @@ final class TableComparison {
     private(set) var rowCount: UInt64 = 0
     /// Whether a key of ``Goal/repair(keys:)`` does not agree yet. The findings are then incomplete.
     private(set) var isUnrepaired = false
-    /// Whether a replica has a column that the primary lacks, or has the table although the primary does not.
+    /// Whether the primary does not have the table. The findings then say nothing.
+    private(set) var isGone = false
+    /// Whether a replica has a column that the primary lacks.
     private(set) var hasExtraColumns = false
 
     init(of name: TableName, _ goal: Goal, primary: ComparedServer, replicas: [Round.Parties]) {
         (self.name, self.goal, self.primary, sides) = (name, goal, primary, replicas.map { Side(parties: $0) })
-        if case .rows(_, let position) = goal { start = position }
+        if case .rows(let position) = goal { start = position }
     }
 
     var isDone: Bool { stage == .done }
@@ -65,9 +67,9 @@ final class TableComparison {
 
     /// Where another comparison could continue: before every doubt that is not settled. Nil for the first row.
     var position: Position? {
-        guard let scan, let key = sides.lazy.compactMap({ $0.pair?.key }).first else { return start }
+        guard let scan else { return start }
         let origin = sides.compactMap { $0.inquiry?.oldestOrigin }.min { $0.chunk < $1.chunk } ?? scan.origin
-        return origin.low.map { Position(signature: key.signature, key: $0) }
+        return origin.low.map { Position(signature: scan.key.signature, key: $0) }
     }
 
     /// Takes a step, and returns false if it only waits for a server.
@@ -104,11 +106,7 @@ final class TableComparison {
         var pairs: [Int: TablePair] = [:]
         for index in active { pairs[index] = TablePair(primary: own, replica: try ComparedTable(name, at: sides[index].parties.replica)) }
         hasExtraColumns = pairs.values.contains { $0.replica.storedColumns.contains { own.column(like: $0) == nil } }
-        // The table was dropped. Tables that only a replica has are ignored.
-        guard !own.columns.isEmpty else {
-            for index in active { sides[index].finding = TableFinding() }
-            return stage = .done
-        }
+        guard !own.columns.isEmpty else { return (isGone, stage) = (true, .done) }
         for (index, pair) in pairs {
             sides[index].pair = pair
             guard !pair.missingColumns.isEmpty else { continue }
@@ -127,8 +125,9 @@ final class TableComparison {
     private func beginRows(by key: TableKey?) throws(ComparisonFailure) {
         for index in active {
             guard let pair = sides[index].pair else { continue }
-            if case .rows(let engine, _) = goal, engine != "InnoDB" {
-                end(index, unproven: "its engine is \(engine)")
+            // Other engines lock the table for a read, and show changes before their commit. BLACKHOLE has no rows at all.
+            if pair.primary.engine != "InnoDB" || !["InnoDB", "BLACKHOLE"].contains(pair.replica.engine) {
+                end(index, unproven: "its engine is \(pair.primary.engine == "InnoDB" ? pair.replica.engine : pair.primary.engine)")
             } else if key != nil, pair.replicaKey == nil {
                 end(index, unproven: "its key has other columns, types or collations")
             } else {
@@ -206,7 +205,8 @@ final class TableComparison {
             for index in active {
                 let missing = sides[index].inquiry?.differences.filter { $0.kind == .missing }.map { $0.key[0] } ?? []
                 guard !missing.isEmpty else { continue }
-                let isWholeTable = missing.count == sides[index].pair?.primary.storedColumns.count
+                let count = sides[index].pair?.missingColumns.count ?? 0
+                let isWholeTable = sides[index].pair?.replica.columns.isEmpty == true && missing.count == min(Inquiry.maxDifferences, count)
                 sides[index].finding = TableFinding(flaw: TableFinding.flaw(missing: missing, isWholeTable: isWholeTable))
                 end(index)
             }

@@ -10,6 +10,8 @@ struct TableFinding {
         var values: [RowKey]
         /// For people: `missing (id=3)`.
         var texts: [String]
+        /// The last pass that had begun when the table was found to be gone; nil while the primary has it.
+        var goneAfterPass: UInt64?
     }
 
     private static let maxKeys = 5

@@ -19,7 +19,7 @@ struct TableScan {
     /// A listing has room for so many rows that were inserted after the chunk was measured.
     private static let spareRows = 1000
 
-    private let key: TableKey
+    let key: TableKey
     /// The primary's highest key at the start; nil if it had no rows. Later rows arrive through the log, so a growing table has an end.
     private let top: RowKey?
     /// Where the next chunk begins.

@@ -9,6 +9,8 @@ struct Catalog {
     }
 
     private static let pageSize = 100
+    /// MySQL sorts all tables of a database for each page. That locks none of them, so it may take longer than other reads.
+    private static let timeLimit = "/*+ MAX_EXECUTION_TIME(8000) */"
     private static let systemDatabases = SQLText.list(SQLText.systemDatabases)
 
     /// The last entry that was read from the server; empty names for none.
@@ -26,7 +28,7 @@ struct Catalog {
         let comparison = includesLast ? ">=" : ">"
         if page.isEmpty, hasMoreTables {
             let rows = try server.texts(
-                "SELECT TABLE_NAME, ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = \(SQLText.quoted(last.database)) "
+                "SELECT \(Self.timeLimit) TABLE_NAME, ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = \(SQLText.quoted(last.database)) "
                     + "AND TABLE_NAME \(comparison) \(SQLText.quoted(last.table)) AND TABLE_TYPE = 'BASE TABLE' "
                     + "ORDER BY TABLE_NAME LIMIT \(Self.pageSize)")
             page = rows.map { Entry.table(TableName(database: last.database, table: $0[0]), engine: $0[1]) }[...]
@@ -34,7 +36,7 @@ struct Catalog {
         }
         if let entry = page.popFirst() { return entry }
         let rows = try server.texts(
-            "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME \(includesLast ? ">=" : ">") "
+            "SELECT \(Self.timeLimit) SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME \(includesLast ? ">=" : ">") "
                 + "\(SQLText.quoted(last.database)) AND SCHEMA_NAME NOT IN (\(Self.systemDatabases)) ORDER BY SCHEMA_NAME LIMIT 1")
         guard let database = rows.first?[0] else { return nil }
         (last, includesLast, hasMoreTables) = (TableName(database: database, table: ""), false, true)
@@ -64,6 +66,7 @@ struct Catalog {
         let row = try server.texts(
             "SELECT COUNT(*), SUM(n_rows) FROM mysql.innodb_table_stats WHERE database_name NOT IN (\(systemDatabases))"
         ).first
-        return (row.flatMap { UInt64($0[0]) } ?? 0, row.flatMap { UInt64($0[1]) } ?? 0)
+        // Anybody may write to that table.
+        return (row.flatMap { UInt64($0[0]) } ?? 0, min(row.flatMap { UInt64($0[1]) } ?? 0, 1 << 50))
     }
 }

@@ -81,10 +81,8 @@ final class ComparedServer {
     func read(_ statement: String, _ handleRow: (Row) -> Void) throws(ComparisonFailure) {
         let start = MonotonicTime.now
         defer {
-            let now = MonotonicTime.now
-            lastSeconds = now.seconds(since: start)
-            let unpaid = restedAt > start ? restedAt.seconds(since: start) : 0
-            restedAt = .inMilliseconds(UInt64((unpaid + lastSeconds * 100 / Double(max(1, percent)) - lastSeconds) * 1000 + 0.5))
+            lastSeconds = MonotonicTime.now.seconds(since: start)
+            rest(forWorkSince: start)
         }
         var batch = StatementBatch()
         let bytes = Array(statement.utf8)
@@ -114,6 +112,12 @@ final class ComparedServer {
         guard let code = warnings.first(where: { !Self.harmlessWarnings.contains($0) }) else { return }
         let reason = code == "1301" ? "a value exceeds max_allowed_packet on \(name)" : "\(name) returned warning \(code)"
         throw .warned(server: name, reason: reason)
+    }
+
+    /// Postpones ``restedAt``, so that the work from a time until now stays within the share.
+    func rest(forWorkSince start: MonotonicTime) {
+        let (seconds, unpaid) = (MonotonicTime.now.seconds(since: start), restedAt > start ? restedAt.seconds(since: start) : 0)
+        restedAt = .inMilliseconds(UInt64((unpaid + seconds * (100 / Double(min(max(percent, 1), 100)) - 1)) * 1000 + 0.5))
     }
 
     private func opened() throws(ClientError) -> MySQLConnection {

@@ -8,6 +8,7 @@ struct ComparedTable: Hashable {
     let columns: [ComparedColumn]
     /// The unique indexes by which it can be read in chunks, the primary key first.
     let keys: [TableKey]
+    var engine = "InnoDB"
 }
 
 extension ComparedTable {
@@ -16,6 +17,7 @@ extension ComparedTable {
         self.name = name
         let columns = try Self.columns(of: name, at: server)
         self.columns = columns
+        engine = try server.texts("SELECT ENGINE FROM information_schema.TABLES WHERE \(name.condition())").first?[0] ?? ""
         let parts = try server.texts(
             "SELECT INDEX_NAME, COLUMN_NAME, COLLATION, SUB_PART FROM information_schema.STATISTICS WHERE \(name.condition()) "
                 + "AND NON_UNIQUE = 0 AND IS_VISIBLE = 'YES' ORDER BY SEQ_IN_INDEX")

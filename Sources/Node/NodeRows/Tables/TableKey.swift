@@ -9,8 +9,8 @@ struct TableKey: Hashable {
         let column: ComparedColumn
         let isDescending: Bool
 
-        /// Whether conditions on this column select exactly the rows with a value.
-        var isUsable: Bool { !column.isNullable && ![.floatingPoint, .json, .large].contains(column.kind) }
+        /// Whether MySQL reads a range of this column from the index, and selects exactly the rows with a value.
+        var isUsable: Bool { !column.isNullable && ![.floatingPoint, .json, .large].contains(column.kind) && column.type != "set" }
     }
 
     let index: String

@@ -8,10 +8,6 @@ struct TablePair: Hashable {
     /// The two sums of a table without a usable key stand for its rows. Only the first one can prove a difference, because the sum of JSON
     /// cannot ignore the last digit of a number.
     static let wholeTable: RowKey = ["rows"], wholeTableWithJSON: RowKey = ["json"]
-    /// The most keys in one query. With many more, MySQL exceeds `range_optimizer_max_mem_size`, and scans the table.
-    private static let maxKeysInQuery = 200
-    /// A query for keys gets more of them while it takes less than this.
-    private static let quickSeconds = 0.025
 
     let primary: ComparedTable
     let replica: ComparedTable
@@ -56,8 +52,9 @@ struct TablePair: Hashable {
         )
     }
 
-    /// The rows that a server has with some keys.
-    func versions(of keys: [RowKey], at server: ComparedServer, isPrimary: Bool) throws(ComparisonFailure) -> [RowKey: RowVersion] {
+    /// The rows that a server has with some keys, from one query.
+    func versions(of keys: ArraySlice<RowKey>, at server: ComparedServer, isPrimary: Bool) throws(ComparisonFailure) -> [RowKey: RowVersion]
+    {
         let (source, documents) = (source(isPrimary: isPrimary), columns.filter { $0.kind == .json }.map(\.quoted))
         guard let key else {
             let hashes = documents.isEmpty ? [hash] : [hashWithoutJSON, hash]
@@ -65,16 +62,10 @@ struct TablePair: Hashable {
             return [Self.wholeTable: RowVersion(sum: Array(row.prefix(2))), Self.wholeTableWithJSON: RowVersion(sum: row)]
         }
         let selection = ([key.selection, hashWithoutJSON] + documents).joined(separator: ", ")
-        var (found, rest, count) = ([RowKey: RowVersion](), keys[...], 1)
-        while !rest.isEmpty {
-            let condition = rest.prefix(count).map(key.condition(at:)).joined(separator: " OR ")
-            try server.read("SELECT \(selection) FROM \(source) WHERE \(condition)") { row in
-                let values = row.dropFirst(key.parts.count)
-                found[row.prefix(key.parts.count).map(\.text)] = RowVersion(hash: values.first?.text ?? "", documents: values.dropFirst())
-            }
-            rest = rest.dropFirst(count)
-            // A row may have a few bytes, or many megabytes.
-            count = server.lastSeconds < Self.quickSeconds ? min(4 * count, Self.maxKeysInQuery) : max(1, count / 2)
+        var found: [RowKey: RowVersion] = [:]
+        try server.read("SELECT \(selection) FROM \(source) WHERE \(keys.map(key.condition(at:)).joined(separator: " OR "))") { row in
+            let values = row.dropFirst(key.parts.count)
+            found[row.prefix(key.parts.count).map(\.text)] = RowVersion(hash: values.first?.text ?? "", documents: values.dropFirst())
         }
         return found
     }

@@ -11,5 +11,7 @@ struct ReportedPass: Codable, Hashable, Sendable {
 }
 
 extension ReportedPass {
-    init(_ progress: RowComparison.Progress) { self.init(percent: progress.percent, table: progress.table?.plain, rows: progress.rows, problem: progress.problem) }
+    init(_ progress: RowComparison.Progress) {
+        self.init(percent: progress.percent, table: progress.table?.plain, rows: progress.rows, problem: progress.problem)
+    }
 }
