@@ -1,7 +1,5 @@
-import Foundation
-
 /// What `kingbus-ctl verify --rows --output json` prints, and `GET /v1/rows` returns.
-struct RowReport: Decodable {
+struct RowReport: Decodable, CustomStringConvertible {
     struct Pass: Decodable {
         var table: String?
         var rows: Int?
@@ -49,6 +47,14 @@ struct RowReport: Decodable {
     var servers: [Server]
 
     subscript(name: String) -> Server? { servers.first { $0.name == name } }
+
+    var description: String {
+        let lines = servers.map { server in
+            let findings = server.differences.map { "\($0.table): \($0.summary) \($0.keys)" } + server.unproven + server.missingObjects
+            return "\(server.name): \(([server.rows.state, server.rows.reason].compactMap(\.self) + findings).joined(separator: ", "))"
+        }
+        return ([result, paused, pass.map { "\($0)" }].compactMap(\.self) + lines).joined(separator: "; ")
+    }
 
     /// Whether no pass runs, and none is about to begin.
     var isIdle: Bool { pass == nil && !requested }

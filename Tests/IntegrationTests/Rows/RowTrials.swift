@@ -25,14 +25,11 @@ struct RowTrials {
                 "USE kinds; SET sql_mode = '', time_zone = '+00:00'; " + tables.map(\.creation).joined(separator: "; "))
             try await site["db3"].execute("SET " + Self.oddSettings.map { "GLOBAL \($0) = \($1)" }.joined(separator: ", "))
             try await site.expectEqualRows()
-            var previous: [SampleTable] = []
-            // The last round only repairs.
-            for start in stride(from: 0, to: tables.count + Self.maxListed, by: Self.maxListed) {
-                let round = Array(tables.dropFirst(start).prefix(Self.maxListed))
+            for start in stride(from: 0, to: tables.count, by: Self.maxListed) {
+                let round = tables.dropFirst(start).prefix(Self.maxListed)
                 var planted: [String: Int] = [:]
                 for replica in site.replicas {
-                    try await site.plant(
-                        (["USE kinds"] + previous.map(\.repair) + round.map(\.damage)).joined(separator: "; "), at: replica.name)
+                    try await site.plant("USE kinds; " + round.map(\.damage).joined(separator: "; "), at: replica.name)
                     for table in round { planted["\(replica.name) kinds.\(table.name)"] = table.damagedRows }
                 }
                 let report = try await site.compareRows()
@@ -40,7 +37,10 @@ struct RowTrials {
                 let mistakes = Set(found.keys).union(planted.keys).filter { found[$0] != planted[$0] }.sorted()
                 #expect(mistakes.map { "\($0): found \(found[$0] ?? -1), planted \(planted[$0] ?? -1)" } == [])
                 #expect(report.servers.flatMap(\.unproven) == [])
-                previous = round
+                for replica in site.replicas {
+                    try await site.plant("USE kinds; " + round.map(\.repair).joined(separator: "; "), at: replica.name)
+                }
+                try await site.expectEqualRows()
             }
             try await site.waitFor("the alerts to end", site.rowAlerts, until: \.isEmpty)
         }
@@ -58,7 +58,7 @@ struct RowTrials {
                 CREATE TABLE lab.keyless (f FLOAT, d DOUBLE); INSERT INTO lab.keyless SELECT f, d FROM lab.readings
                 """)
             let home = try #require(try await RealServers.home(of: site.primary.release))
-            let options = ["--no-defaults", "--set-gtid-purged=OFF", "--hex-blob", "--skip-add-locks", "--single-transaction", "lab"]
+            let options = ["--set-gtid-purged=OFF", "--hex-blob", "--skip-add-locks", "--single-transaction", "lab"]
             let dump = try await Command.succeed(
                 "\(home)/stock/mysqldump", options + site.primary.clientOptions, environment: ["MYSQL_PWD": nil])
             let exact = "SELECT SUM(CRC32(CAST(f AS DOUBLE))) FROM lab.readings"

@@ -130,7 +130,7 @@ struct SampleTable {
         key("signed", "a INT PRIMARY KEY", ["a": "i - 1300"]),
         key("unsigned", "a BIGINT UNSIGNED PRIMARY KEY", ["a": "18446744073709549114 + i"]),
         key("decimal", "a DECIMAL(40, 20) PRIMARY KEY", ["a": "1000000 + i * 0.00000000000000000001"]),
-        key("double", "a DOUBLE PRIMARY KEY", ["a": "SQRT(i)"]), key("float", "a FLOAT PRIMARY KEY", ["a": "1000 + i / 7000"]),
+        key("double", "a DOUBLE PRIMARY KEY", ["a": "SQRT(i)"]), key("float", "a FLOAT PRIMARY KEY", ["a": "1000 + i / 7000e0"]),
         key("bit", "a BIT(16) PRIMARY KEY", ["a": "i * 26"]),
         key("timestamp", "a TIMESTAMP(6) PRIMARY KEY", ["a": "TIMESTAMP '2026-10-25 00:00:00' + INTERVAL i * 4000001 MICROSECOND"]),
         key("time", "a TIME(1), b DATE, PRIMARY KEY (a, b)", ["a": "SEC_TO_TIME(i DIV 9 - 100.5)", "b": "FROM_DAYS(740000 + i % 9)"]),
