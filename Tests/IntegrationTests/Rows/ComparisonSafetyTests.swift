@@ -54,12 +54,13 @@ extension IntegrationTests {
             try await site.withDatabase("hidden") {
                 try await site.replicate("CREATE TABLE hidden.t (id INT PRIMARY KEY); REVOKE SELECT ON *.* FROM kingbus")
                 try await site.plant("INSERT INTO hidden.t VALUES (1)", at: "db2")
-                try await site.waitFor("db2 not to be compared", site.listedRows) { $0["db2"] == "not_compared" }
-                let report = try await site.rowReport()
-                #expect(report.result == "incomplete" && report["db2"]?.rows.reason != nil, "\(report)")
+                let report = try await site.waitFor("db2 not to be compared", site.rowReport) {
+                    $0["db2"]?.rows.reason?.contains("GRANT SELECT ON *.*") == true
+                }
+                #expect(report.result == "incomplete", "\(report)")
 
                 try await site.replicate("GRANT SELECT ON *.* TO kingbus")
-                try await site.waitFor("db2 to be comparable", site.listedRows) { $0["db2"] != "not_compared" }
+                try await site.waitFor("db2 to be comparable", site.rowReport) { $0.obstacle == nil }
                 #expect(try await site.compareRows().differences == ["db2 hidden.t": 1])
             }
         }
