@@ -1,4 +1,5 @@
 import Common
+import Glibc
 import LogFormat
 import LogStore
 import Logging
@@ -20,8 +21,9 @@ final class ComparisonLoop {
         var replicas: [String: Bool]
     }
 
-    /// How often the cursor is committed. A new leader repeats the work since then.
-    private static let saveMilliseconds: UInt64 = 600_000
+    /// How often the cursor is committed. A new leader repeats the work since then. Only tests set the variable.
+    private static let saveMilliseconds: UInt64 = getenv("KINGBUS_TEST_CURSOR_MS").flatMap { UInt64(String(cString: $0)) } ?? 600_000
+    /// From the end of one check of repairs to the next. A pass waits no longer for the check with which it begins.
     private static let repairMilliseconds: UInt64 = 60_000
     /// How often the scope is checked, also during a rest, so that connections close soon after a pause begins.
     private static let scopeMilliseconds: UInt64 = 200
@@ -36,8 +38,8 @@ final class ComparisonLoop {
     private var pass: ComparisonPass?
     private var repairs: RepairCheck?
     private var resting: [RepairCheck.Subject: MonotonicTime] = [:]
-    /// The last pass before which the listed differences were checked.
-    private var checkedPass: UInt64?
+    /// The last pass that has waited for the check of repairs, and until when it waits.
+    private var waitingPass: (number: UInt64?, until: MonotonicTime) = (nil, .now)
     private var checkpoint: (passNumber: UInt64, value: ComparisonPass.Checkpoint)?
     private var nextSave = MonotonicTime.inMilliseconds(ComparisonLoop.saveMilliseconds)
     private var nextRepairs = MonotonicTime.now
@@ -133,7 +135,11 @@ final class ComparisonLoop {
                 replicas: replicas.filter { members.contains($0.serverUUID) }.map(parties), writer: writer)
         }
         // A pass begins with that check, which makes room in the lists, and finds the tables that are gone.
-        let precedesPass = pass?.checkpoint == ComparisonPass.Checkpoint() && checkedPass != record.pass?.number
+        if pass?.checkpoint == ComparisonPass.Checkpoint(), waitingPass.number != record.pass?.number {
+            waitingPass = (record.pass?.number, .inMilliseconds(Self.repairMilliseconds))
+        }
+        let precedesPass = pass != nil && waitingPass.number == record.pass?.number && .now < waitingPass.until
+        if let repairs, repairs.precedesPass != precedesPass { self.repairs = nil }
         if repairs == nil, precedesPass || .now >= nextRepairs {
             var all: [String: Round.Parties?] = [:]
             for other in scope.view.settings.servers where other.name != primary.name {
@@ -188,7 +194,7 @@ final class ComparisonLoop {
     }
 
     private func endRepairs() {
-        if repairs?.precedesPass == true { checkedPass = setting?.passNumber }
+        if repairs?.precedesPass == true { waitingPass.until = .now }
         (resting, nextRepairs, repairs) = (repairs?.resting ?? [:], .inMilliseconds(Self.repairMilliseconds), nil)
     }
 

@@ -126,6 +126,9 @@ struct ServersCommand: AsyncParsableCommand {
         @Argument(help: "The server.")
         var name: String
 
+        /// The rollback at a held server does not give up its rows, too. That takes another run.
+        private static func findingsToAccept(at server: ServerStatus) -> [String]? { server.standing == .held ? nil : server.rowFindings }
+
         /// Whether to go on.
         ///
         /// - Throws: if the user declines, or cannot be asked.
@@ -133,14 +136,14 @@ struct ServersCommand: AsyncParsableCommand {
             var dialogue = dialogue
             (dialogue.isDryRun, dialogue.isConfirmed) = (confirmation.dryRun, confirmation.yes)
             var changes: [String] = []
-            if let findings = server?.rowFindings {
+            if let findings = server.flatMap(Self.findingsToAccept) {
                 changes.append("Accepts \(name) WITH MISSING OR DIFFERENT ROWS (\(findings.joined(separator: "; ")))")
             }
             if server?.isSuspect == true {
                 changes.append(
                     "Puts \(name) back in service, ALTHOUGH IT MAY BE MISSING ROWS. If it is also held (kept from replicating), "
                         + "rolls back its errant transactions")
-            } else if changes.isEmpty || server?.standing == .held {
+            } else if changes.isEmpty {
                 changes.append(
                     "If \(name) is held (kept from replicating), rolls back its errant transactions and resumes replication. "
                         + "ROWS THAT IT HAS SKIPPED OR LOST STAY MISSING")
@@ -152,7 +155,8 @@ struct ServersCommand: AsyncParsableCommand {
             let known = try await client.call(API.servers).servers.first { $0.name == name }
             if known == nil { throw ToolError(.failure, "no server '\(name)' is registered", apiCode: .unknownServer) }
             guard try propose(for: known, in: connection.dialogue) else { return .success }
-            let answer = try await client.request(API.rejoinServer(name), ServerAcceptance(rowFindings: known?.rowFindings))
+            let answer = try await client.request(
+                API.rejoinServer(name), ServerAcceptance(rowFindings: known.flatMap(Self.findingsToAccept)))
             let server = try answer.decoded().servers.first { $0.name == name }
             guard server?.isSuspect != true else {
                 throw ToolError(.failure, "Kingbus has not yet determined whether \(name) crashed", hint: "try again in a few seconds")

@@ -141,7 +141,7 @@ struct SampleTable {
         key("binary", "a BINARY(16) PRIMARY KEY", ["a": "UNHEX(LEFT(SHA2(i, 256), 32))"]),
         key("prefix", "a TEXT, PRIMARY KEY (a(6))", ["a": "CONCAT(LPAD(i, 6, '0'), REPEAT('tea ', 60))"], isUsable: false),
         key("enum", "a ENUM('oolong', 'assam', 'sencha'), b INT, PRIMARY KEY (a, b)", ["a": "1 + i % 3", "b": "i"]),
-        key("set", "a SET('z', 'b', 'k'), b INT, PRIMARY KEY (a, b)", ["a": "i % 8", "b": "i"]),
+        key("set", "a SET('z', 'b', 'k'), b INT, PRIMARY KEY (a, b)", ["a": "i % 8", "b": "i"], isUsable: false),
         key("three", "a INT, b CHAR(3), c INT, PRIMARY KEY (c, a, b)", ["a": "i DIV 7 % 100", "b": "i % 7", "c": "i DIV 700"]),
         key("descending", "a INT, PRIMARY KEY (a DESC)", ["a": "i"]),
         key("both_ways", "a INT, b INT, PRIMARY KEY (a, b DESC)", ["a": "i DIV 300", "b": "i % 300"]),

@@ -40,12 +40,12 @@ struct FlowControlTests {
         }
     }
 
-    @Test func `a fast replica whose rows differ does not stand in for a slow complete one`() {
+    @Test func `a difference in the rows of the fast replica does not throttle the writers`() {
         var site = BusySiteModel(target: 1)
         site.replicas["db3"]?.commitTime = 0.5
         site.view.settings.rows[ServerSamples.uuid("db3")].hasUnlisted = true
         site.run(seconds: 8)
-        #expect(site.lastHeldAt != nil && site.seconds(of: "db2") < 2)
+        #expect(site.lastHeldAt == nil && site.seconds(of: "db2") > 2)
     }
 
     @Test func `larger transactions count by their bytes`() throws {

@@ -149,7 +149,11 @@ struct CloneSubject {
                 && server.version.map { canCopy(between: ServerVersion(parsing: $0), release) } == true
         }
         // A candidate has no filter, no hole and no transactions of its own.
-        let replicas = fitting.filter { !onlyPrimary && $0.role == .replica && $0.isCandidate && $0.lagSeconds ?? .max <= 10 }
+        let sound = fitting.filter {
+            !onlyPrimary && $0.role == .replica && $0.isCandidate && $0.lagSeconds ?? .max <= 10 && $0.rows?.acceptedTables ?? 0 == 0
+        }
+        let compared = sound.filter { $0.rows?.comparedAt != nil }
+        let replicas = compared.isEmpty ? sound : compared
         // The next primary comes last, because a failover would end the copy.
         return replicas.first { $0.name != servers.next } ?? replicas.first ?? fitting.first { $0.role == .primary }
     }

@@ -54,8 +54,7 @@ struct FlowRule {
             return
         }
         let successor = (leaving ?? wanted).flatMap { decision.switchoverTarget(named: $0.isEmpty ? nil : $0) }
-        let candidates =
-            successor.map { [$0] } ?? decision.preferred(among: decision.automaticCandidates.filter { view[$0].state == .replica })
+        let candidates = successor.map { [$0] } ?? decision.automaticCandidates.filter { view[$0].state == .replica }
         guard let best = candidates.min(by: { view[$0].progress.catchUp.backlog < view[$1].progress.catchUp.backlog }) else {
             return excess = ExcessPeriod()
         }

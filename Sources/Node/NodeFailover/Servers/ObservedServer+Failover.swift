@@ -56,9 +56,6 @@ extension ObservedServer {
     /// The obstacles that only a new copy of the data repairs: filters, with which the server records a GTID without all its changes.
     package var filters: [Finding] { obstacles.filter(\.remedy.needsCopy) }
 
-    /// Whether the applier continues after a change that it cannot apply.
-    var ignoresApplierErrors: Bool { findings.contains { ["replica_skip_errors", "replica_exec_mode"].contains($0.requirement) } }
-
     /// Whether the server will start read-only; also true if that is unknown.
     package var startsReadOnly: Bool { !findings.contains { $0.requirement == "super_read_only" } }
 

@@ -18,6 +18,12 @@ extension RowRecord {
         // Unlisted and unproven tables have no names here, so only a pass shows whether a new pattern matches them. An unproven table is
         // not worth the loss of a running pass, which may have taken days.
         let mayMatch = results.values.contains { $0.hasUnlisted || $0.tally.unproven.count > 0 && pass == nil }
-        if comparesMore || mayMatch && !isSkipped.isSubset(of: wasSkipped) { requestPass() }
+        if comparesMore { compareAllAgain() } else if mayMatch, !isSkipped.isSubset(of: wasSkipped) { requestPass() }
+    }
+
+    /// Discards what has shown that the servers are equal, because the reference has changed. A new pass follows.
+    mutating func compareAllAgain() {
+        for uuid in results.keys { discardComparison(of: uuid) }
+        if policy.isOn { requestPass() }
     }
 }

@@ -49,6 +49,10 @@ extension ServersAPI: HandoverBackend {
         let settings = committed.snapshot.state.settings
         let role = role(of: admission, inventory.facts, isCopy: isCopy, asReplica: preparation.asReplica == true, settings.failover)
         if role == .copy { admission.forgetPredecessor() }
+        // kingbus-ctl 0.8.0 does not know the marks, and prefers a replica that is not the next primary.
+        if preparation.donor == true, role == .replica, settings.failover.rows[inventory.facts.serverUUID].isMarked {
+            throw .notAdded(.noDonor, "\(name) may lack rows, so it is no donor", hint: "Clone with --from-primary.")
+        }
         // A copy without a model gets no record of its former settings.
         let isReversible = role != .copy || settings.model(for: admission.server) != nil
         let takeover = Takeover(

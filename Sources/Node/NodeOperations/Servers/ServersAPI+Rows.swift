@@ -15,7 +15,17 @@ extension ServersAPI {
             do throws(ClusterSettings.AcceptanceError) { try settings.acceptRows(of: server, shown: shown, hasFilter: hasFilter) } catch {
                 throw AdminError(error, at: server)
             }
+            // The replicas were equal to its predecessor.
+            if settings.failover.openPrimary?.name == server.name, !shown.isEmpty { settings.failover.rows.compareAllAgain() }
         }
+    }
+
+    /// Refuses a request that would leave a server marked for its filter, although the caller expects it to be released.
+    func requireNoFilterMark(at server: RegisteredServer) throws(AdminError) {
+        guard committed.snapshot.state.settings.failover.rows[server.serverUUID].hadFilter else { return }
+        throw AdminError(
+            .conflict, code: .changesData, message: "\(server.name) was not accepted: \(RowRecord.filterClause)",
+            hint: "Run servers rejoin with kingbus-ctl \(kingbusVersion), or send the server's row_findings with the request.")
     }
 }
 

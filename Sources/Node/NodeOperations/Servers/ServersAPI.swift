@@ -72,6 +72,8 @@ struct ServersAPI: ServersBackend {
         try await proposer.change { [admission, sealer] settings in
             try admission.checkPlace(settings, serverUUID: admission.server.serverUUID)
             try sealer.register(admission.server, in: &settings, at: UnixTime.now.seconds)
+            // A marked server keeps its result while it is not registered, and may have got other data since.
+            if admission.known == nil { settings.failover.rows.discardComparison(of: admission.server.serverUUID) }
             // The filter may be gone by the leader's first poll.
             if hasFilter, admission.known == nil, settings.failover.servers.count > 1, settings.featureLevel >= .nine {
                 settings.failover.rows.recordFilter(at: admission.server.serverUUID)
@@ -138,9 +140,12 @@ struct ServersAPI: ServersBackend {
     func rejoinServer(_ name: String, _ acceptance: ServerAcceptance) async throws(AdminError) -> ServersAnswer {
         guard let server = committed.snapshot.state.settings.failover[name] else { throw .unknownServer(name) }
         // Nothing is rolled back then, so the server may be writable.
-        if let shown = acceptance.rowFindings, server.standing != .held, server.durability != .suspect {
-            try await acceptRows(of: server, shown: shown)
-            return serversAnswer()
+        if server.standing != .held, server.durability != .suspect {
+            if let shown = acceptance.rowFindings {
+                try await acceptRows(of: server, shown: shown)
+                return serversAnswer()
+            }
+            try requireNoFilterMark(at: server)
         }
         // Its clients could commit more before the rollback than the operator has agreed to discard.
         if [.member, .held].contains(server.standing), committed.snapshot.state.settings.failover.primary?.server != name {
@@ -189,8 +194,11 @@ struct ServersAPI: ServersBackend {
                 hint: "Try again once this error is resolved, or re-clone the server with kingbus-ctl servers add --clone.")
         }
         try await proposer.commitStep(of: failover) { settings in
-            // The next pass shows what the replica has lost.
-            if settings.failover.openPrimary?.name != server.name { settings.failover.rows.discardComparison(of: server.serverUUID) }
+            // The next pass shows what it has lost.
+            settings.failover.rows.discardComparison(of: server.serverUUID)
+            if settings.failover.openPrimary?.name == server.name, settings.featureLevel >= .nine {
+                settings.failover.rows.compareAllAgain()
+            }
             return settings.changeDurability(of: server.name, from: .suspect, to: durability)
         }
     }

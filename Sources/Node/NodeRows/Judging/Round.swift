@@ -134,7 +134,8 @@ struct Round {
 
     /// Reads a part of the log, and returns its end once all is read.
     private mutating func readLog() throws(ComparisonFailure) -> LogMark? {
-        var evidence = try self.evidence.take() ?? emptyEvidence()
+        if evidence == nil { evidence = try emptyEvidence() }
+        guard var evidence = evidence.take() else { return nil }
         let (end, start) = (end ?? parties.log.end, MonotonicTime.now)
         var next: LogMark?
         // Damage of the log is found and reported by the node's own checks.

@@ -202,7 +202,7 @@ final class ComparisonPass {
             }
             let record = writer.record
             if !isReference {
-                tally.unproven.append("\(table.plain): the primary differed in it before its promotion")
+                tally.unproven.append("\(table.plain): the primary may be missing rows in it")
             } else if record[server].hasUnlisted, !record.lists(table, at: server), !record[server].accepted.contains(table) {
                 tally.unlisted += 1
             }

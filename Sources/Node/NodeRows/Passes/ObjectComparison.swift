@@ -13,8 +13,9 @@ final class ObjectComparison {
     /// Nil until the objects are listed.
     private var inquiries: [Inquiry]?
     private var failureCount = 0
+    private var failure: String?
     /// Why the objects could not be compared, as a clause; nil if they could.
-    private(set) var unproven: String?
+    var unproven: String? { failure ?? (inquiries?.contains { $0.unproven != nil } == true ? "they keep changing" : nil) }
 
     init(in database: String, primary: ComparedServer, replicas: [Round.Parties]) {
         (self.database, self.primary, self.replicas) = (database, primary, replicas)
@@ -45,7 +46,7 @@ final class ObjectComparison {
             if case .lost = error { throw error }
             failureCount += 1
             inquiries = failureCount < Self.maxFailures ? nil : []
-            if inquiries != nil { unproven = error.cause.reason }
+            if inquiries != nil { failure = error.cause.reason }
             return true
         }
     }

@@ -121,9 +121,8 @@ final class RepairCheck {
             try writer.commit(about: server) { record in
                 guard record.lists(name, at: server) else { return true }
                 record.clear(name, at: server)
-                // Only a pass finds the tables that were not listed, or proves that a filter has dropped nothing else.
-                let needsPass = record[server].isMarked && record[server].differences.isEmpty && !isPrimary
-                if needsPass, !precedesPass { record.isPassRequested = true }
+                // Only a pass finds the tables that were not listed, or the gap in a table that has given its name to a new one.
+                if record[server].differences.isEmpty, !precedesPass { record.isPassRequested = true }
                 return true
             }
             return true

@@ -8,6 +8,7 @@ import NodeFailover
 extension ServerOverview {
     /// The most tables that the message names.
     private static let namedTables = 3
+    private static let repairSession = "in a session with sql_log_bin = 0; on a replica, set super_read_only = OFF, and ON again afterwards"
     private static let listKeys = "List the rows with kingbus-ctl verify --rows."
 
     /// The alert about a server that differs, or that had a replication filter and is not proved equal since.
@@ -28,17 +29,17 @@ extension ServerOverview {
         }
         let filter = result.hadFilter ? "; it had a replication filter, so it serves no reads and is not promoted" : ""
         let predicate = "differs from the primary in \(differingTables(of: server))\(filter)"
-        guard !isPrimaryOdd(against: result) else {
+        if let doubt = doubtAboutPrimary(against: server, result) {
             // The hint has no clone, because that would overwrite what may be the only right rows.
             return ServerAlert(
-                code: .serverRows, predicate: "\(predicate); all compared replicas agree, so the primary may be the one that is wrong",
+                code: .serverRows, predicate: "\(predicate); \(doubt), so the primary may be the one that is wrong",
                 hint: "Do not re-clone a replica until you know which side is right. \(Self.listKeys) "
-                    + "Correct them on the wrong side, in a session with sql_log_bin = 0. \(repairEnd) \(Self.skipAdvice)",
+                    + "Correct them on the wrong side, \(Self.repairSession). \(repairEnd) \(Self.skipAdvice)",
                 variant: result.hadFilter ? .filter : .oddPrimary)
         }
         return ServerAlert(
             code: .serverRows, predicate: predicate,
-            hint: "\(Self.listKeys) Correct them on \(server.name) with super_read_only = OFF, in a session with sql_log_bin = 0. "
+            hint: "\(Self.listKeys) Correct them on \(server.name), \(Self.repairSession). "
                 + "\(repairEnd) \(Self.skipAdvice) \(accept)",
             needsCopy: true, variant: result.hadFilter ? .filter : nil)
     }
@@ -58,6 +59,15 @@ extension ServerOverview {
         return ServerAlert(
             code: .serverRows, predicate: "is the primary, but may be missing rows: it \(cause)", hint: steps.joined(separator: " "),
             variant: .promoted)
+    }
+
+    /// Why the primary may be the wrong one, as a clause; nil if nothing suggests that. A former primary may have been replaced by a server
+    /// whose first pass had not ended.
+    private func doubtAboutPrimary(against server: RegisteredServer, _ result: RowRecord.Result) -> String? {
+        if isPrimaryOdd(against: result) { return "all compared replicas agree" }
+        let others = settings.servers.filter { !isPrimary($0) && $0.name != server.name }.map { settings.rows[$0.serverUUID] }
+        let hasWitness = others.contains { $0.comparedAt != nil && !$0.isMarked }
+        return settings.primary?.former == server.name && !hasWitness ? "it was the primary before" : nil
     }
 
     /// Whether there are at least two compared replicas, and all have the same rows in place of the primary's.

@@ -37,6 +37,9 @@ extension ServerOverview {
     private var pause: String? {
         guard cluster.leader != nil else { return "the cluster has no leader" }
         if let pause = scope.pause { return pause }
+        for server in settings.servers where settings.rows.pass?.servers[server.serverUUID] != nil {
+            if let reason = scope.reasonNotToCompare(server) { return "the pass waits for \(server.name): \(reason)" }
+        }
         return cluster.failover.throttling == nil ? cluster.leaderReport?.rowPass?.problem : "flow control is throttling writes"
     }
 
@@ -58,6 +61,8 @@ extension ServerOverview {
                 .differs
             } else if result.hadFilter {
                 .filtered
+            } else if server.mayLackRows(view[server.name].facts) {
+                .notCompared
             } else if isPrimary(server) {
                 .reference
             } else if result.comparedAt == nil || !record.policy.isOn {

@@ -27,6 +27,9 @@ package struct RowsAnswer: APIObject {
 
     package init() {}
 
+    /// An older result shows that the weekly passes do not end.
+    private static let maxAgeSeconds: UInt64 = 30 * 86_400
+
     /// Sets ``result`` from the servers.
     ///
     /// - Parameter since: an older result proves nothing, in seconds since 1970.
@@ -35,7 +38,7 @@ package struct RowsAnswer: APIObject {
         // The primary counts, too: the replicas may have been compared with a former one, from which it may differ.
         let isProved = states.allSatisfy { rows in
             [.equal, .reference].contains(rows.state) && rows.reason == nil && rows.unprovenTables == 0 && rows.acceptedTables == 0
-                && rows.comparedAt.map { $0 >= since } == true
+                && rows.comparedAt.map { $0 >= since } == true && rows.ageSeconds ?? 0 <= Self.maxAgeSeconds
         }
         result = states.contains { $0.state == .differs } ? .differs : enabled && isProved && states.count > 1 ? .equal : .incomplete
     }
