@@ -29,13 +29,14 @@ extension Site {
         count: Int = 2, release: MySQLRelease = .default, ownReleases: [String: MySQLRelease] = [:],
         layout: Layout = .linked, options: [String] = [], firstOptions: [String] = [],
         nodeFlags: [String] = [], ownFlags: (String) -> [String] = { _ in [] }, lastStep: String? = nil, isRegistered: Bool = true,
-        hasDisks: Bool = false, nodeProgram: String? = nil
+        hasDisks: Bool = false, nodeProgram: String? = nil, cursorMilliseconds: Int? = nil
     ) async throws -> Site {
         let required = ["--plugin-load-add=semisync_source.so", "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1"]
         let options = required + ["--binlog-row-metadata=FULL"] + options
         let site = try await Site(
             (1...count).map { ("db\($0)", $0 == 1 ? options + firstOptions : options) }, release: release, ownReleases: ownReleases,
-            layout: layout, as: failoverAccount, flags: nodeFlags, ownFlags: ownFlags, environment: ["KINGBUS_TEST_LAST_STEP": lastStep],
+            layout: layout, as: failoverAccount, flags: nodeFlags, ownFlags: ownFlags,
+            environment: ["KINGBUS_TEST_LAST_STEP": lastStep, "KINGBUS_TEST_CURSOR_MS": cursorMilliseconds.map(String.init)],
             hasDisks: hasDisks
         )
         try await site.primary.execute(

@@ -76,17 +76,35 @@ extension IntegrationTests {
 
         @Test("the next leader ends the pass of a killed one, and finds the row at its end")
         func killedLeader() async throws {
-            let site = try await Site.forRows(count: 2).withLargeTable()
+            let site = try await Site.forRows(count: 2, cursorMilliseconds: 1).withLargeTable()
             try await site.expectEqualRows()
             try await site.setComparison("1%")
             try await site.plant("DELETE FROM safe.large WHERE id = \(Site.largeRows - 2)", at: "db2")
             try await site.startReadingLargeTable()
-            let before = try await site.rowReport()
-            try #require(before.pass != nil && before.differences.isEmpty, "\(before)")
+            let before = try await site.waitFor("a part of the table", site.rowReport) { $0.pass?.rows ?? 0 > Site.largeRows / 4 }
+            try #require(before.differences.isEmpty, "\(before)")
+            let small = try await site.primary.rowsRead(of: "numbers")
+            let read = try await site["db2"].rowsRead(of: "large")
             try await site.replaceLeader()
             try await site.setComparison("100%")
             let report = try await site.waitFor("the end of the pass", site.rowReport, until: \.isIdle)
             #expect(report.differences == ["db2 safe.large": 1])
+            // The tables after it are still read, and the first rows are not read again. The last chunk is also listed.
+            #expect(try await site.primary.rowsRead(of: "numbers") > small)
+            #expect(try await site["db2"].rowsRead(of: "large") - read < Site.largeRows)
+        }
+
+        @Test("a table keeps its mark if it is renamed, and loses it after a pass if it is dropped")
+        func renamed() async throws {
+            let site = try await Site.forRows(count: 2)
+            try await site.replicate("CREATE TABLE safe.old (id INT PRIMARY KEY); INSERT INTO safe.old VALUES (1), (2)")
+            try await site.plant("DELETE FROM safe.old WHERE id = 1", at: "db2")
+            #expect(try await site.compareRows().differences == ["db2 safe.old": 1])
+            try await site.replicate("RENAME TABLE safe.old TO safe.new")
+            #expect(try await site.compareRows().differences == ["db2 safe.new": 1])
+            #expect(try await !site.rowHistory().events.contains { $0.message.contains("no longer marked") })
+            try await site.replicate("DROP TABLE safe.new")
+            try await site.expectEqualRows()
         }
 
         @Test("a failover raises no alarm in a round that waits for a replica")

@@ -59,10 +59,11 @@ struct RowReport: Decodable, CustomStringConvertible {
     /// Whether no pass runs, and none is about to begin.
     var isIdle: Bool { pass == nil && !requested }
 
-    /// Why no replica can be compared now; nil if one can.
+    /// Why the servers allow no comparison now; nil if they do. A pass that fails is no such reason.
     var obstacle: String? {
         let reasons = servers.filter { $0.rows.state != "reference" }.map(\.rows.reason)
-        return paused ?? (reasons.contains(nil) ? nil : reasons.first ?? nil)
+        let pause = paused.flatMap { $0.hasPrefix("some members") || $0.contains("cannot be read: ") ? $0 : nil }
+        return pause ?? (reasons.contains(nil) ? nil : reasons.first ?? nil)
     }
 
     /// The number of differing rows, by `SERVER DATABASE.TABLE`.

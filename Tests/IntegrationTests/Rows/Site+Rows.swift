@@ -6,9 +6,12 @@ import Testing
 extension Site {
     /// A site with registered servers that compares at full speed. It has the table `safe.numbers`.
     static func forRows(
-        count: Int = 3, release: MySQLRelease = .default, ownReleases: [String: MySQLRelease] = [:], options: [String] = []
+        count: Int = 3, release: MySQLRelease = .default, ownReleases: [String: MySQLRelease] = [:], options: [String] = [],
+        cursorMilliseconds: Int? = nil
     ) async throws -> Site {
-        let site = try await forFailover(count: count, release: release, ownReleases: ownReleases, layout: .loopback, options: options)
+        let site = try await forFailover(
+            count: count, release: release, ownReleases: ownReleases, layout: .loopback, options: options,
+            cursorMilliseconds: cursorMilliseconds)
         try await site.named().setComparison("100%")
         try await site.replicate(
             """
