@@ -101,10 +101,16 @@ final class TableComparison {
 
     // MARK: - Definitions
 
+    /// Keys and the engine matter only for rows.
+    private func definition(at server: ComparedServer) throws(ComparisonFailure) -> ComparedTable {
+        guard goal == .definitions else { return try ComparedTable(name, at: server) }
+        return ComparedTable(name: name, columns: try ComparedTable.columns(of: name, at: server), keys: [])
+    }
+
     private func readDefinitions() throws(ComparisonFailure) {
-        let own = try ComparedTable(name, at: primary)
+        let own = try definition(at: primary)
         var pairs: [Int: TablePair] = [:]
-        for index in active { pairs[index] = TablePair(primary: own, replica: try ComparedTable(name, at: sides[index].parties.replica)) }
+        for index in active { pairs[index] = TablePair(primary: own, replica: try definition(at: sides[index].parties.replica)) }
         hasExtraColumns = pairs.values.contains { $0.replica.storedColumns.contains { own.column(like: $0) == nil } }
         guard !own.columns.isEmpty else { return (isGone, stage) = (true, .done) }
         for (index, pair) in pairs {
