@@ -3,6 +3,7 @@ import Common
 import HTTPTypes
 import LogFormat
 import NodeAdmin
+import NodeConsensus
 import NodeFailover
 
 /// Lets an operator accept a server that is marked because its rows differ, or because it has had a replication filter.

@@ -49,7 +49,8 @@ struct ClusterLog: ComparisonLog {
         if case let format = segment.formatDescription, !format.isEmpty, start.index == segment.firstIndex || !evidence.knowsFormat {
             try evidence.add(format.span.bytes, header: EventHeader(decoding: format.span.bytes), checksum: segment.checksum)
         }
-        var (reader, next) = (SegmentReader(segment: segment, at: start.offset, index: start.index), start)
+        var reader = SegmentReader(segment: segment, at: start.offset, index: start.index)
+        var next = start
         while !evidence.isFinal, let entry = try reader.nextEntry(through: last) {
             (next.index, next.offset) = (entry.index, reader.entryOffset)
             guard next.offset - start.offset < Self.stepBytes else { return next }
