@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Glibc
 import Job
+import LogFormat
 import Terminal
 
 /// `verify --rows`.
@@ -13,7 +14,9 @@ extension VerifyCommand {
     func verifyRows(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         var answer = try await client.call(API.rows)
         if now, answer.enabled { answer = try await runPass(client) }
-        try print(result: answer) { answer.text.naming(cluster: connection.cluster) }
+        let skipped = connection.output == .table ? try await client.call(API.servers).rowPolicy.skip : []
+        let note = skipped.isEmpty ? "" : "left out by compare-rows: \(skipped.joined(separator: ", "))".onOneLine + "\n"
+        try print(result: answer) { answer.text.naming(cluster: connection.cluster) + note }
         return answer.outcome
     }
 

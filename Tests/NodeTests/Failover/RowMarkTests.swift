@@ -13,6 +13,15 @@ import Testing
 struct RowMarkTests {
     private static let db2 = ServerSamples.uuid("db2")
 
+    @Test func `accepted differences and missing objects lose ties`() {
+        func first(_ change: (inout RowRecord.Result) -> Void) -> String? {
+            FailoverDecision(ServerSamples.overview { change(&$0.failover.rows[Self.db2]) }.view).candidates(besides: ["db1"]).first
+        }
+        #expect(first { _ in } == "db2")
+        #expect(first { $0.accepted = Self.differences(1).map(\.table) } == "db3")
+        #expect(first { $0.tally.missingObjects.append("routine shop.tidy") } == "db3")
+    }
+
     private static func differences(_ count: Int, in database: String = "shop") -> [RowRecord.Difference] {
         (0..<count).map { RowRecord.Difference(table: TableName(database: database, table: "t\($0)"), summary: "1 row is missing") }
     }

@@ -24,7 +24,8 @@ extension FailoverDecision {
         let refusal = reasonForNoClients(at: server.name)
         let block = blockOfApplier(at: server.name)
         let risks = facts.findings(for: .primary, .warning)
-        let isUncompared = view.settings.rows.policy.isOn && view.settings.rows[server.serverUUID].comparedAt == nil
+        let rows = view.settings.rows[server.serverUUID]
+        let isUncompared = view.settings.rows.policy.isOn && rows.comparedAt == nil
         let missing = view.required.subtracting(facts.executed)
         return [
             .rule(isWorse: server.name != view.settings.primary?.target, "it is the requested target", "it was not requested"),
@@ -48,6 +49,8 @@ extension FailoverDecision {
             .rule(isWorse: !risks.isEmpty, "its settings put no commits at risk", "its settings put commits at risk (\(risks.problems))"),
             // An operator keeps clients away from this replica, and a promotion would switch offline_mode off.
             .rule(isWorse: facts.isOffline && server.standing == .member, "it has offline_mode=OFF", "it has offline_mode=ON"),
+            .rule(isWorse: !rows.accepted.isEmpty, "no difference in its rows was accepted", "differences in its rows were accepted"),
+            .rule(isWorse: rows.tally.missingObjects.count > 0, "it is missing no objects", "it is missing objects, such as routines"),
             .rule(isWorse: isUncompared, "its rows were compared", "its rows have not been compared yet"),
             Criterion(value: missing.count, better: "it has the most transactions", worse: "it has fewer transactions"),
         ]

@@ -77,6 +77,8 @@ struct TableKey: Hashable {
     /// A key for people, in a form that works in a WHERE clause: `id=3, name='a'`.
     func text(of key: RowKey) -> String {
         zip(parts.map(\.column), key).map { column, value in
+            // The reader's session may have another time zone.
+            if column.type == "timestamp", !value.hasPrefix("0000") { return "\(column.name)=\(SQLText.quoted(value + "+00:00"))" }
             guard column.kind == .string else { return "\(column.name)=\(column.kind == .time ? SQLText.quoted(value) : value)" }
             let bytes = [UInt8](hexadecimal: value)
             let isPlain = column.charset.hasPrefix("utf8") || bytes.allSatisfy { (0x20..<0x7f).contains($0) }

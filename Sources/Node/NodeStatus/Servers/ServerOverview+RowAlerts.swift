@@ -8,7 +8,9 @@ import NodeFailover
 extension ServerOverview {
     /// The most tables that the message names.
     private static let namedTables = 3
-    private static let repairSession = "in a session with sql_log_bin = 0; on a replica, set super_read_only = OFF, and ON again afterwards"
+    private static let repairSession =
+        "in a session with sql_log_bin = 0; on a replica, set super_read_only = OFF, and ON again afterwards. "
+        + "Triggers fire in that session and can stop replication, so re-clone instead if the table has any"
     private static let listKeys = "List the rows with kingbus-ctl verify --rows."
 
     /// The alert about a server that differs, or that had a replication filter and is not proved equal since.
@@ -50,7 +52,8 @@ extension ServerOverview {
         let unmarked = settings.servers.filter { !settings.rows[$0.serverUUID].isMarked }.map(\.name)
         var steps = ["The other servers may have rows that \(server.name) is missing, so do not re-clone them."]
         if result.differs {
-            steps.append("\(Self.listKeys) Copy them to \(server.name), in a session with sql_log_bin = 0. \(repairEnd)")
+            steps.append(
+                "\(Self.listKeys) Copy them to \(server.name), in a session with sql_log_bin = 0; triggers fire there. \(repairEnd)")
         }
         if let best = successors.first(where: unmarked.contains) {
             steps.append("To go back to a complete server, run kingbus-ctl switchover --to \(best), and then \(Self.cloneCommand(server)).")
