@@ -83,7 +83,8 @@ import Testing
     @Test(arguments: [("Sources", "docs/reference/reference.md"), ("Tests", "docs/internals/developing.md")])
     func `every environment variable is described`(folder: String, page: String) throws {
         let variables = try Self.matches(#"(?:getenv\(|environment\[)"([A-Z_]+)""#, in: Self.code(in: folder))
-        #expect(try Self.missing(variables.subtracting(["TMPDIR", "KINGBUS_TEST_STALL", "KINGBUS_TEST_LAST_STEP"]), in: page) == [])
+        let forTests = ["KINGBUS_TEST_STALL", "KINGBUS_TEST_LAST_STEP", "KINGBUS_TEST_CURSOR_MS"]
+        #expect(try Self.missing(variables.subtracting(["TMPDIR"] + forTests), in: page) == [])
     }
 
     @Test func `every type that a page names exists`() throws {

@@ -102,6 +102,10 @@ import Testing
                 "Common/Events/MariaDB/CompressedEventReader maxEventBytes",
             ],
             "transaction": [],
+            "row comparison": [
+                "Library/LogFormat/ClusterState/RowRecord maxPatterns", "Library/LogFormat/ClusterState/RowRecord maxPatternBytes",
+                "Library/LogFormat/ClusterState/RowRecord maxListed", "Node/NodeRows/Passes/TableFinding maxKeys",
+            ],
             "JSON nesting depth": ["Common/Rows/JSONB maxDepth"],
             "levels of parentheses in `--where`": ["\(sql) maxNesting"],
             "file of `--gtid @FILE`": ["Shared/BinlogInput/Options/GTIDFile maxBytes"],
