@@ -53,10 +53,15 @@ actor RowJudge {
     ///
     /// - Throws: `Violation` if no pass ends, and the nodes give no reason for that.
     func finish() async throws {
-        var report: RowReport?
+        struct Setting: Decodable { var share: Int }
+        var (report, setting): (RowReport?, Setting?)
         do {
             try await eventually("a whole pass") {
                 report = await examineAlarms()
+                // At the default share, a pass takes twenty times as long as its statements, which can be minutes on a busy host.
+                if passes == 0, setting == nil, report?.enabled == true {
+                    setting = try? await site.firstAnswer(to: "/v1/rows", method: "PUT", body: #"{"share": 100}"#) as Setting
+                }
                 return passes > 0 || report.map { $0.obstacle != nil } ?? site.plan.has(.olderRelease)
             }
         } catch { throw Violation(.broken, "\(error): \(String(describing: report))") }

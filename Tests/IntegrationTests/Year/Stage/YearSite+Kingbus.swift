@@ -125,8 +125,8 @@ extension YearSite {
     func report() async throws -> ServersReport { try await firstAnswer(to: "/v1/servers") }
 
     /// The answer of the leader, or of another node if the leader gives none.
-    func firstAnswer<Answer: Decodable>(to path: String, method: String = "GET") async throws -> Answer {
-        for machine in likelyLeaders { if let answer: Answer = try? await ask(machine, path, method: method) { return answer } }
+    func firstAnswer<Answer: Decodable>(to path: String, method: String = "GET", body: String? = nil) async throws -> Answer {
+        for machine in likelyLeaders { if let answer: Answer = try? await ask(machine, path, method: method, body: body) { return answer } }
         throw CommandFailed(description: "no node answers")
     }
 
@@ -145,12 +145,14 @@ extension YearSite {
         return sound.filter { $0 == last } + sound.filter { $0 != last } + members.filter { !sound.contains($0) && nodes[$0].isRunning }
     }
 
-    private func ask<Answer: Decodable>(_ machine: Int, _ path: String, method: String = "GET") async throws -> Answer {
+    private func ask<Answer: Decodable>(_ machine: Int, _ path: String, method: String = "GET", body: String? = nil) async throws -> Answer
+    {
         let token = folder.text("ann/shop/token").trimmingCharacters(in: .newlines)
-        let options = [
-            "-sS", "--noproxy", "*", "-m", isLongRun ? "2" : "10", "--cacert", folder.path("ann/shop/ca.pem"), "-H",
-            "Authorization: Bearer \(token)", "-X", method,
-        ]
+        let options =
+            [
+                "-sS", "--noproxy", "*", "-m", isLongRun ? "2" : "10", "--cacert", folder.path("ann/shop/ca.pem"), "-H",
+                "Authorization: Bearer \(token)", "-X", method,
+            ] + (body.map { ["--json", $0] } ?? [])
         let (executable, arguments) = NetworkNamespace.command(
             "/usr/bin/curl", options + ["https://\(network.members[machine].address):8707\(path)"], in: network.outside.space)
         return try JSONDecoder().decode(Answer.self, from: try await Command.succeed(executable, arguments).output)
