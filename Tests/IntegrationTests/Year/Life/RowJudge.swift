@@ -19,6 +19,8 @@ actor RowJudge {
     /// For each alarm that could be checked, some of the rows that differ; none for a false alarm.
     private var evidence: [Alarm: [String]] = [:]
     private var alarmsInHistory: [RowHistory.Event] = []
+    /// The share that was last set.
+    private var share: Int?
 
     init(site: YearSite) { self.site = site }
 
@@ -43,7 +45,9 @@ actor RowJudge {
     func watch() async {
         struct Request: Decodable { var number: Int }
         while (try? await Task.sleep(for: Self.pollInterval)) != nil {
-            guard let report = await examineAlarms(), report.enabled, report.isIdle else { continue }
+            guard let report = await examineAlarms(), report.enabled else { continue }
+            if let wanted = site.plan.rowShare, share == nil { await setShare(wanted) }
+            guard report.isIdle else { continue }
             let request: Request? = try? await site.firstAnswer(to: "/v1/rows/pass", method: "POST")
             if let request { site.journal.add("pass \(request.number) of the comparison is requested") }
         }
@@ -53,20 +57,23 @@ actor RowJudge {
     ///
     /// - Throws: `Violation` if no pass ends, and the nodes give no reason for that.
     func finish() async throws {
-        struct Setting: Decodable { var share: Int }
-        var (report, setting): (RowReport?, Setting?)
+        var report: RowReport?
         do {
             try await eventually("a whole pass") {
                 report = await examineAlarms()
                 // At the default share, a pass takes twenty times as long as its statements, which can be minutes on a busy host.
-                if passes == 0, setting == nil, report?.enabled == true {
-                    setting = try? await site.firstAnswer(to: "/v1/rows", method: "PUT", body: #"{"share": 100}"#) as Setting
-                }
+                if passes == 0, share != 100, report?.enabled == true { await setShare(100) }
                 return passes > 0 || report.map { $0.obstacle != nil } ?? site.plan.has(.olderRelease)
             }
         } catch { throw Violation(.broken, "\(error): \(String(describing: report))") }
         if passes == 0 { leaveOut("the comparison of rows in \(site.plan.name)", because: report?.obstacle ?? "the nodes are older") }
         alarmsInHistory = (try await site.firstAnswer(to: "/v1/history") as RowHistory).alarms
+    }
+
+    private func setShare(_ percent: Int) async {
+        struct Setting: Decodable { var share: Int }
+        let setting: Setting? = try? await site.firstAnswer(to: "/v1/rows", method: "PUT", body: #"{"share": \#(percent)}"#)
+        share = setting?.share ?? share
     }
 
     /// Checks the present alarms, unless that was done before.

@@ -15,6 +15,7 @@ extension LifePlan {
         habits = Habit.allCases.filter { $0 == .visitors || random.oneIn($0.rarity) }
         habits.removeAll { $0 == .taggedGTIDs && !wanted.hasTaggedGTIDs }
         tunings = Self.tunings(seed: seed)
+        rowShare = seed % 4 == 3 ? nil : 40
         for host in 0..<servers {
             settings += choose(ServerSetting.habits, at: host, isAtStart: true, using: &random)
         }

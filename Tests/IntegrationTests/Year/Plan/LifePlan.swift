@@ -11,6 +11,8 @@ struct LifePlan: Sendable {
     var servers = 2
     var habits: [Habit] = []
     var tunings: [Tuning] = []
+    /// The share of `compare-rows` in percent; nil for the default, with which a life has only about one pass.
+    var rowShare: Int?
     /// What the servers have before Kingbus comes.
     var settings: [Change] = []
     var episodes: [Episode] = []
