@@ -122,6 +122,7 @@ extension IntegrationTests {
                 try #require(try await site.rowReport().pass != nil)
                 await site.primary.kill()
                 #expect(try await site.waitForPrimary(otherThan: "db1") == "db2")
+                try await eventually("a writable db2") { try await site["db2"].value("SELECT @@read_only") == "0" }
                 // The former primary never sees this change.
                 try await site["db2"].execute("UPDATE safe.t SET n = 2; DELETE FROM safe.t WHERE id = 1")
                 try await site.delay("db3", bySeconds: 0)
