@@ -17,13 +17,14 @@ package struct AdminRoutes: Sendable {
         failover: any FailoverBackend, retention: any RetentionBackend, consumers: any ConsumersBackend, users: any UsersBackend,
         archive: any ArchiveBackend, drill: any DrillBackend, controls: any ControlsBackend, metrics: any MetricsBackend,
         probes: any ProbesBackend, cluster: any ClusterBackend, handover: any HandoverBackend, routing: any RoutingBackend,
-        access: any AccessBackend, rows: any RowsBackend
+        access: any AccessBackend, rows: any RowsBackend, regions: any RegionsBackend
     ) {
         let groups: [[AdminRoute]] = [
             Self.status(status), Self.log(log), Self.members(members), Self.upstream(upstream), Self.servers(servers), Self.errant(errant),
             Self.balancers(balancers), Self.failover(failover), Self.retention(retention), Self.consumers(consumers), Self.users(users),
             Self.archive(archive), Self.drill(drill), Self.controls(controls), [Self.page, Self.metrics(metrics)], Self.probes(probes),
             Self.cluster(cluster), Self.handover(handover), [Self.routing(routing)], Self.access(access), Self.rows(rows),
+            Self.regions(regions),
         ]
         all = Self.described(groups.flatMap(\.self))
         self.leader = leader

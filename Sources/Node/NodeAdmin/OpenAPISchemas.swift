@@ -17,6 +17,7 @@ struct OpenAPISchemas {
         case is ShortAgeAmount.Type: return ["type": ["number", "string"], "minimum": .number(0), "pattern": "^[0-9]{1,7}(ms|s|m|h)$"]
         case let word as any Word.Type: return ["type": "string", "enum": .list(word.texts.map(JSONValue.string))]
         case let list as any ListType.Type: return ["type": "array", "items": schema(of: list.element)]
+        case is [String: [String]].Type: return ["type": "object", "additionalProperties": schema(of: [String].self)]
         case let limit as any LimitType.Type: return schema(of: limit.amount).orNull
         case let object as any APIObject.Type:
             let name = Self.name(of: object)

@@ -314,20 +314,6 @@ extension Consensus {
             preconditionFailure("the core refuses the step that it asked for: \(error)")
         }
     }
-
-    /// Makes all learners that have caught up voters, in one change.
-    func promoteLearners() {
-        guard raft.role == .leader, !isStopped else { return }
-        let ready = factory.state.membership.members.filter { $0.role == .learner && hasCaughtUp($0) }
-        guard !ready.isEmpty else { return }
-        try? changeMembership({ membership in for member in ready { membership.setRole(.voter, of: member) } }, completion: { _ in })
-    }
-
-    /// Whether another member keeps up with the log. This is false if this node does not lead.
-    package func hasCaughtUp(_ member: LogFormat.Member) -> Bool {
-        loop.preconditionInEventLoop()
-        return raft.hasCaughtUp(memberID(member))
-    }
 }
 
 extension Membership {

@@ -31,9 +31,11 @@ extension Consensus {
     }
 
     private func need(of member: MemberID) -> MessagePacer.Need {
-        guard isPacing, !membersWithReaders.contains(member),
+        let isStandby = standbyMembers.contains(member)
+        guard isPacing, isStandby || !membersWithReaders.contains(member),
             let peer = raft.peers.firstIndex(where: { $0.id == member }), raft.peers[peer].state == .replicate
         else { return .entriesAndCommits }
+        if isStandby { return .fewMessages }
         return raft.peers[peer].answersFirst ? .entries : .nothing
     }
 

@@ -80,7 +80,7 @@ extension Consensus {
         prepareIngest()
         // Once in an election timeout, `Raft` forgets which members it has heard from. No learner counts as caught up just
         // after that, so check at each heartbeat.
-        if ticks % UInt64(raft.options.heartbeatTicks) < count { promoteLearners() }
+        if ticks % UInt64(raft.options.heartbeatTicks) < count { assignVotes() }
         pump()
         reportMatches()
     }

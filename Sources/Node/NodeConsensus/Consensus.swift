@@ -45,6 +45,8 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     private var lastRecordIndex: UInt64 = 0
     private var pacedFrom: UInt64 = 0
     var membersWithReaders: [MemberID] = []
+    /// On the leader: the members of the standby region at the last heartbeat.
+    var standbyMembers: [MemberID] = []
     private let role: Mutex<Role>
     let tickTimer: LoopTimer
     var sleep = Sleep()
@@ -71,6 +73,9 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     package var onSettingsChange: ((ClusterSettings) -> Void)?
     /// Called on the loop with all members that this node must be connected to, when they may have changed.
     package var onMembershipChange: ((Membership) -> Void)?
+    /// Called on the loop at each heartbeat while this leader is to give its vote to the other region. It does that only if the argument
+    /// is called, on the loop.
+    package var onLosingVote: ((@escaping @Sendable () -> Void) -> Void)?
     /// Called on the loop after the log has claimed a generation, or a higher one has replaced it.
     package var onGenerationChange: (() -> Void)?
     /// Called when the node must not continue: its disk has returned wrong data, or its log contradicts itself or the leader's log.

@@ -17,6 +17,8 @@ struct MessagePacer {
         /// The member is needed for the quorum.
         case entries
         case nothing
+        /// The member is in the standby region. It never completes a quorum, and the pause is short beside the distance.
+        case fewMessages
     }
 
     static let pause = TimeAmount.milliseconds(25)
@@ -27,21 +29,24 @@ struct MessagePacer {
 
     /// At most one message for each member.
     private var held: [OutgoingMessage] = []
+    /// The same for the members that need ``Need/fewMessages``.
+    private var heldForStandby: [OutgoingMessage] = []
     /// Whether entries for which nothing waits were sent in this pause. The first ones after a quiet time go at once, so that all members
     /// race for the quorum, and the quickest is found.
     private var hasSentSpare = false
 
     /// Whether ``endPause()`` must be called, at most ``pause`` from now.
-    var needsPause: Bool { hasSentSpare || !held.isEmpty }
+    var needsPause: Bool { hasSentSpare || !held.isEmpty || !heldForStandby.isEmpty }
 
     /// Holds a message back if it may wait, and appends to `due` the messages that must be sent now. Each member's messages stay in order.
     mutating func pass(_ message: OutgoingMessage, need: Need, into due: inout [OutgoingMessage]) {
         var message = message
-        if let place = held.firstIndex(where: { $0.message.to == message.message.to }) {
-            let earlier = held.remove(at: place)
-            if !message.join(after: earlier) { due.append(earlier) }
+        let member = message.message.to
+        if let earlier = held.removeMessage(to: member) ?? heldForStandby.removeMessage(to: member), !message.join(after: earlier) {
+            due.append(earlier)
         }
         guard Self.mayWait(message, need: need) else { return due.append(message) }
+        guard need != .fewMessages else { return heldForStandby.append(message) }
         if message.entries.isEmpty || hasSentSpare { return held.append(message) }
         hasSentSpare = true
         due.append(message)
@@ -49,9 +54,9 @@ struct MessagePacer {
 
     /// Returns everything that was kept back.
     mutating func endPause() -> [OutgoingMessage] {
-        defer { held = [] }
+        defer { (held, heldForStandby) = ([], []) }
         hasSentSpare = held.contains { !$0.entries.isEmpty }
-        return held
+        return heldForStandby.isEmpty ? held : held + heldForStandby
     }
 
     /// Whether a held entry is not committed. Then ``check(commitIndex:)`` must be called, at most ``checkTime`` from now.
@@ -69,10 +74,16 @@ struct MessagePacer {
         case .commit: need != .entriesAndCommits
         case .append(let append):
             // Entries that are only in files are for a member that lags.
-            need == .nothing && !append.isSnapshot && (1...maxHeldEntries).contains(append.entries.count)
+            (need == .nothing || need == .fewMessages) && !append.isSnapshot && (1...maxHeldEntries).contains(append.entries.count)
                 && append.entries.reduce(0) { $0 + $1.byteCount } <= maxHeldBytes && outgoing.entries.allSatisfy { $0 != nil }
         default: false
         }
+    }
+}
+
+extension [OutgoingMessage] {
+    fileprivate mutating func removeMessage(to member: MemberID) -> OutgoingMessage? {
+        firstIndex { $0.message.to == member }.map { remove(at: $0) }
     }
 }
 

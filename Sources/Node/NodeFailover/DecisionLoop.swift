@@ -109,7 +109,8 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
         }
         // After a crash of the primary, the candidates' responses must show soon whether they have caught up.
         let mayHaveCrashed = view.isDumpBroken && view.drainSeconds != nil && !view.isPrimaryUnreachable
-        environment.monitor.setFastPolling(view.settings.primary?.step != .open || view.allFacts.isEmpty || mayHaveCrashed)
+        let isChanging = view.settings.primary?.step != .open || view.settings.regions.move != nil
+        environment.monitor.setFastPolling(isChanging || view.allFacts.isEmpty || mayHaveCrashed)
         reconnectIfPrimaryIsBack(view)
         checkPrimaryIfDumpIsSuspect(view)
         let trace = RuleTrace()
@@ -185,7 +186,7 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
 extension FailoverDecision.View {
     /// Whether no rule waits for time to pass: all servers respond, commits complete, and no task runs or is to be repeated.
     fileprivate var isQuiet: Bool {
-        guard isReadingBinlog, !isDumpBroken, !areEventsBackingOff else { return false }
+        guard isReadingBinlog, !isDumpBroken, !areEventsBackingOff, settings.regions.move == nil else { return false }
         return settings.servers.allSatisfy { server in
             let record = self[server.name]
             guard let facts = record.facts, record.isReady, !record.justRanOptionalTask else { return false }

@@ -16,7 +16,7 @@ extension Failover {
     package func perform(_ takeover: Takeover, at server: RegisteredServer) async throws(NodeError) -> String? {
         let hasChanges = !takeover.plugins.isEmpty || takeover.movesReplication || takeover.update != nil || !takeover.tuning.isEmpty
         guard hasChanges else { return nil }
-        let login = environment.nodeLogin()
+        let login = environment.nodeLogin(of: server.name)
         return try await withLockedSession(server) { (session) throws(ServerTaskError) in try session.perform(takeover, login) }
     }
 
@@ -43,7 +43,7 @@ extension Failover {
     /// - Returns: nil on success. Otherwise why the replica cannot connect to the primary; it then replicates from the nodes again.
     package func moveToPrimary(_ handback: Handback, at server: RegisteredServer, password: String) async throws(NodeError) -> String? {
         guard let source = handback.source else { return nil }
-        let login = environment.nodeLogin()
+        let login = environment.nodeLogin(of: server.name)
         return try await withLockedSession(server) { (session) throws(ServerTaskError) in
             let replica = try session.inventory().replica
             do throws(ServerTaskError) {

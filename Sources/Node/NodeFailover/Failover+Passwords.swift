@@ -54,7 +54,7 @@ extension Failover {
 
     /// Gives a replica the current password for the nodes, if it logs in to them as ``ClusterSettings/serverUser``.
     package func renewLogin(at server: RegisteredServer) async throws(NodeError) {
-        let login = environment.nodeLogin()
+        let login = environment.nodeLogin(of: server.name)
         try await withLockedSession(server, within: Self.changeTimeout) { (session) throws(ServerTaskError) in try session.renew(login) }
     }
 }

@@ -68,7 +68,8 @@ final class FailoverEnvironment: Sendable {
             quietSeconds: Double((.now() - status.lastArrival).nanoseconds) / 1e9)
         let primary = state.settings.failover.primary?.server
         return FailoverObservation(
-            settings: state.settings, log: state.executed, required: state.requiredOfServers, purged: snapshot.purged, responses: responses,
+            settings: state.settings, votingRegion: state.settings.failover.regions.voting(in: state.membership), log: state.executed,
+            required: state.requiredOfServers, purged: snapshot.purged, responses: responses,
             lastResponses: monitor.lastResponses, formerReaders: monitor.formerReaders.mapValues { $0.besides(state) },
             refusingLogins: Set(monitor.loginFailures.keys), requested: changedByOperator, witnesses: primary == nil ? nil : witnesses,
             dump: dump, isPortClosed: primary.map(monitor.isPortClosed) ?? false, address: address, now: UnixTime.now.seconds,
@@ -108,12 +109,13 @@ final class FailoverEnvironment: Sendable {
     }
 
     /// How a replica logs in to the nodes; nil if the cluster has no login for its servers yet, or knows no node that serves replicas.
-    func nodeLogin() -> NodeLogin? {
+    func nodeLogin(of server: String) -> NodeLogin? {
         let settings = consensus.committed.snapshot.state.settings
         guard let password = sealer.serverLogin(settings), let sources = witnesses?.sources, !sources.serving.isEmpty else { return nil }
         // The list is rotated by the number of servers, so that each newly added replica connects to another node first.
-        let first = settings.failover.servers.count % sources.serving.count
-        let nodes = sources.serving[first...] + sources.serving[..<first] + sources.lost.sorted { "\($0)" < "\($1)" }
+        let near = sources.nearest(to: settings.failover.regions.region(of: server))
+        let first = settings.failover.servers.count % near.count
+        let nodes = Array(near[first...] + near[..<first]) + sources.serving + sources.lost.sorted { "\($0)" < "\($1)" }
         let channels = monitor.lastResponses.sorted { $0.key < $1.key }.compactMap(\.value.facts.channel)
         let strongestTLS = channels.map(\.tls.withoutNodeAuthority).filter(\.isOn).max { $0.link.isWeaker(than: $1.link) }
         return NodeLogin(

@@ -111,6 +111,8 @@ final class StepWriter: Sendable {
     private func log(_ change: FailoverDecision.Change, epoch: UInt64) {
         let metadata: Logger.Metadata = ["epoch": "\(consensus.committed.snapshot.state.settings.failover.primary?.epoch ?? epoch)"]
         switch change {
+        case .beginSwitchover: logger.notice("this region has the votes, so the switchover begins", metadata: metadata)
+        case .endMove(let reason): logger.warning("the move to the other region was given up because \(reason)", metadata: metadata)
         case .abortSwitchover: logger.notice("the switchover was aborted; the primary is unchanged", metadata: metadata)
         case .endMaintenance: logger.notice("a maintenance window has expired", metadata: metadata)
         case .resumeMaintenance: logger.notice("the primary change is complete, and maintenance continues", metadata: metadata)
@@ -147,7 +149,8 @@ extension FailoverDecision.Change {
     /// The name by which a test selects this step in `KINGBUS_TEST_LAST_STEP`.
     fileprivate var stepName: String {
         switch self {
-        case .abortSwitchover, .promote: "\(PrimaryStep.Step.open)"
+        case .beginSwitchover: "\(PrimaryStep.Step.leaving)"
+        case .abortSwitchover, .endMove, .promote: "\(PrimaryStep.Step.open)"
         case .endMaintenance, .resumeMaintenance: "maintenance"
         case .unbar: "trusted"
         case .events: "events"

@@ -53,7 +53,7 @@ final class TaskRunner: Sendable {
             target.isReceiving = facts.channel?.isReceiving == true
         }
         target.isCurrent = validityCheck(of: task, on: name, epoch: epoch, term: term)
-        target.login = environment.nodeLogin()
+        target.login = environment.nodeLogin(of: server.name)
         target.reserve = environment.monitor.reserve(at: name)
         target.tools.stopper = Stopper()
         memory.recordTaskStart(task, for: task.owner(at: name))

@@ -14,9 +14,11 @@ import NodeUpstream
 extension AdminRoutes {
     /// The routes of a node. Each group of operations gets only the parts that it uses.
     package static func make(
-        status: StatusAPI, metrics: MetricsAPI, probes: ProbesAPI, log: Log, sealer: Sealer, consensus: Consensus, peers: Peers,
+        status: StatusAPI, metrics: MetricsAPI, probes: ProbesAPI, members: MembersAPI, log: Log, sealer: Sealer, consensus: Consensus,
+        peers: Peers,
         upstream: Upstream, failover: Failover, mysql: MySQLService, archiveOpener: ArchiveOpener, archiver: Archiver,
-        observer: ClusterObserver, proposer: SettingsProposer, purger: Purger, comparison: RowComparison, logger: Logger
+        observer: ClusterObserver, proposer: SettingsProposer, purger: Purger, comparison: RowComparison,
+        process: any RecoveringProcess, logger: Logger
     ) -> AdminRoutes {
         let (identity, committed) = (log.recovered.identity, consensus.committed)
         let logAPI = LogAPI(log: log, consensus: consensus, mysql: mysql, archiveOpener: archiveOpener)
@@ -27,8 +29,7 @@ extension AdminRoutes {
             leader: ChangeForwarder(identity: identity, consensus: consensus, peers: peers, observer: observer),
             status: status,
             log: logAPI,
-            members: MembersAPI(
-                identity: identity, consensus: consensus, peers: peers, upstream: upstream, observer: observer, logger: logger),
+            members: members,
             upstream: UpstreamAPI(
                 sealer: sealer, consensus: consensus, upstream: upstream, observer: observer, proposer: proposer, logger: logger),
             servers: servers,
@@ -50,6 +51,10 @@ extension AdminRoutes {
             routing: RoutingAPI(consensus: consensus, failover: failover, observer: observer, sealer: sealer),
             access: AccessAPI(
                 sealer: sealer, committed: committed, upstream: upstream, failover: failover, observer: observer, proposer: proposer),
-            rows: RowsAPI(committed: committed, comparison: comparison, observer: observer, proposer: proposer))
+            rows: RowsAPI(committed: committed, comparison: comparison, observer: observer, proposer: proposer),
+            regions: RegionsAPI(
+                consensus: consensus, proposer: proposer,
+                recovery: RegionRecovery(
+                    consensus: consensus, failover: failover, mysql: mysql, observer: observer, proposer: proposer, process: process)))
     }
 }

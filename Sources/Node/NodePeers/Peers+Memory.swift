@@ -20,6 +20,11 @@ extension Peers {
         }
     }
 
+    /// The highest entry that one of these members has reported to have, even before this process began; 0 if there is none.
+    package func rememberedIndex(of members: [MemberID]) async -> UInt64 {
+        (try? await loop.submit { members.compactMap { self.memories[$0]?.keptIndex }.max() }.get()) ?? 0
+    }
+
     /// Saves the reports from time to time.
     func keepSavingMemories() {
         guard memoryFile != nil else { return }

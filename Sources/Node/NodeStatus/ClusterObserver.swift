@@ -50,6 +50,8 @@ package struct ClusterObserver: Sendable {
     package let reloadAlert = Reloadable<AlertAnswer?>(nil)
     /// On the leader of a recovered cluster: the alerts about the members from before the recovery.
     package let formerMemberAlerts: Reloadable<[AlertAnswer]> = Reloadable([])
+    /// See ``RegionLoss``.
+    let regionLossSeconds: Reloadable<Double?> = Reloadable(nil)
     /// The archiver is created after the observer, because its retention depends on the members' reports.
     package let archiver = Reloadable<Archiver?>(nil)
     /// The last reports of the other members.
@@ -87,6 +89,9 @@ package struct ClusterObserver: Sendable {
 
     private var committed: CommittedLog { consensus.committed }
 
+    /// This node's name.
+    package var name: String { identity.name }
+
     /// The alert `cluster_replaced`; nil unless a higher generation has replaced this node's cluster.
     package var replacement: AlertAnswer? { consensus.generations.replacement?.alert(at: identity.name) }
 
@@ -97,7 +102,8 @@ package struct ClusterObserver: Sendable {
         return ClusterView(
             own: report(), membership: state.membership, featureLevel: state.settings.featureLevel,
             leader: role.isLeader ? identity.name : role.leaderName, received: reports.all, refusals: peers.refusals, now: .now(),
-            unreached: Set(peers.unreached.filter { .now() - $0.since > ClusterReports.reportTimeout }.map(\.id)))
+            unreached: Set(peers.unreached.filter { .now() - $0.since > ClusterReports.reportTimeout }.map(\.id)),
+            regions: state.settings.failover.regions)
     }
 
     /// The registered servers as this node sees them.
@@ -168,8 +174,9 @@ package struct ClusterObserver: Sendable {
         if let replacement { return [replacement] }
         if isRemoved() { return [AlertAnswer(removed: identity.name)] }
         let servers = serverOverview(view)
-        return view.alerts(at: servers.primaryState) + (archiveOverview(view)?.alerts ?? []) + servers.alerts + drillOverview(view).alerts
-            + proxies.alerts() + view.retentionAlerts(committed.snapshot.state.settings)
+        let alerts = view.alerts(at: servers.primaryState) + (archiveOverview(view)?.alerts ?? []) + servers.alerts
+        return alerts + drillOverview(view).alerts + proxies.alerts() + view.retentionAlerts(committed.snapshot.state.settings)
+            + (view.regions.isEmpty ? [] : view.regionAlerts(proxies: proxies.established()))
     }
 
     // MARK: - This node's report
@@ -206,7 +213,14 @@ package struct ClusterObserver: Sendable {
             registered: mysql.registeredReplicas, proxies: proxies.contacts(),
             replacedBy: consensus.generations.replacement.map { "\($0.generation)" },
             encryption: ReportedEncryption(log, encryptionSurvey.value, first: secret.first),
-            rowPass: comparison.progress.map(ReportedPass.init))
+            rowPass: comparison.progress.map(ReportedPass.init), regionLossSeconds: role.isLeader ? regionLossSeconds.value : nil,
+            standby: reportedStandby(state))
+    }
+
+    private func reportedStandby(_ state: LogState) -> ClusterReport.Standby? {
+        guard state.isStandby(identity.name) else { return nil }
+        let age = reports.ageSeconds(at: memberID(identity), in: state.membership, applied: state.index, hasLeader: false)
+        return ClusterReport.Standby(logAgeSeconds: age.isFinite ? age : nil, proxies: proxies.polling())
     }
 
     /// Whether the upstream or a registered server encrypts its binlog.

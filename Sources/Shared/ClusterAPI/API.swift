@@ -82,6 +82,11 @@ package enum API {
     package static let primaryCheck: ItemRoute<NoParameters, PlainText> = .init(.get, "/v1/servers/{name}/primary")
     package static let replicaCheck: ItemRoute<NoParameters, PlainText> = .init(.get, "/v1/servers/{name}/replica")
 
+    // MARK: Regions
+
+    package static let setRegions: Route<RegionSettings, RegionSettings> = .init(.put, "/v1/regions")
+    package static let recover: Route<RecoveryRequest, RecoveryAnswer> = .init(.post, "/v1/recovery")
+
     // MARK: The comparison of rows
 
     package static let rows: Route<NoParameters, RowsAnswer> = .init(.get, "/v1/rows")

@@ -10,7 +10,7 @@ struct ApplyCommand: CtlCommand {
         commandName: "apply",
         abstract: "Apply a cluster configuration file.",
         discussion: """
-            The file defines the nodes, servers, TLS, failover, retention, archive and users. The command prints the planned changes, \
+            The file defines the nodes, servers, regions, TLS, failover, retention, archive and users. The command prints the planned changes, \
             including those on each MySQL server, and prompts for confirmation. It is safe to repeat. The file does not specify which \
             server is the primary, so it stays valid after a failover. Omitted settings are left unchanged, except that a listed server or \
             user gets the default for each omitted option.

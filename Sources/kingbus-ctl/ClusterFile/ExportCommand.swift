@@ -94,7 +94,7 @@ struct ExportCommand: CtlCommand {
         lines += Self.lines(try await client.call(API.retention))
         if status.encryptionMode != .auto { lines.append("encryption: \(status.encryptionMode)") }
         let servers = try await client.call(API.servers)
-        lines += Self.lines(servers, status.tlsSettings) + Self.lines(servers.rowPolicy)
+        lines += Self.lines(servers, status.tlsSettings) + Self.lines(status.regionSettings) + Self.lines(servers.rowPolicy)
         lines += Self.lines(try await client.call(API.archive))
         let users = try await client.call(API.users).users
         if !users.isEmpty { lines += ["users:"] + users.map { "  \(YAMLNode.quoted($0.name)): {definitions: \($0.definitions == true)}" } }
@@ -139,6 +139,13 @@ struct ExportCommand: CtlCommand {
             "  enable-events: \(settings.enableEvents)",
             "  cross-zones: \(settings.crossZones)", "  refused-after: \(settings.refusalTime?.text ?? "none")",
         ] + lag
+    }
+
+    static func lines(_ regions: Regions) -> [String] {
+        let lists = regions.names.sorted { $0.key < $1.key }.map { region, names in
+            "  \(YAMLNode.quoted(region)): [\(names.sorted().map(YAMLNode.quoted).joined(separator: ", "))]"
+        }
+        return lists.isEmpty ? [] : ["regions:"] + lists
     }
 
     static func lines(_ policy: RowRecord.Policy) -> [String] {

@@ -11,6 +11,7 @@ struct FailoverCommand: AsyncParsableCommand {
               kingbus-ctl failover
               kingbus-ctl failover --force --to db2
               kingbus-ctl failover --dry-run
+              kingbus-ctl failover --to db3 --region-lost
               kingbus-ctl failover auto on
               kingbus-ctl failover settings --detect-after 10s
             """,
@@ -42,6 +43,10 @@ struct FailoverCommand: AsyncParsableCommand {
             After kingbus-ctl recover, --force lets a cluster continue that waits for lost servers or for the old cluster. The command \
             shows what that gives up, and asks. Without a terminal, it requires --yes.
 
+            With --region-lost, the region of the server in --to continues without the other one. The command takes the newest data of \
+            that region's nodes, the servers and the archive, shows what may be lost, and asks. Without a terminal, it requires --yes. If \
+            the other region shows a sign of life, it also requires --force, which stops that region.
+
             The command waits until the new primary accepts writes. Ctrl-C ends only the wait: a change that has started continues. \
             If the specified server is already the primary, nothing changes.
             """
@@ -70,7 +75,16 @@ struct FailoverCommand: AsyncParsableCommand {
         @Flag(help: "Do not make the old primary read-only first, or wait for it. With --to, also continue if a required hook fails.")
         var force = false
 
+        @Flag(help: "With --to: continue in that server's region, because the other region is lost. Its last commits may be lost, too.")
+        var regionLost = false
+
+        func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+            guard regionLost, let to else { return try await changePrimary(client) }
+            return try await continueRegion(of: to, client)
+        }
+
         func validate() throws {
+            guard !regionLost || to != nil && !options.away else { throw ValidationError("--region-lost needs --to, and no --away") }
             guard !options.away || !force else { throw ValidationError("--away cannot be combined with --force") }
         }
 

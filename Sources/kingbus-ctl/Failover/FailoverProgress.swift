@@ -27,6 +27,8 @@ struct FailoverProgress {
     private var reported: String?
     /// Whether the leader has given the change up.
     private(set) var isAborted: Bool = false
+    /// Whether the change has begun with a move of the votes to the other region.
+    private(set) var hasMoved: Bool = false
 
     private var reason: String { waitedFor.map { "it waited for \($0)" } ?? "the former primary is still in use" }
 
@@ -38,6 +40,10 @@ struct FailoverProgress {
     mutating func take(_ answer: ServersAnswer, at now: ContinuousClock.Instant) -> Outcome {
         let primary = answer.primary
         if primary.epoch > epoch, primary.step == .open, let name = primary.server { return .done(name, epoch: primary.epoch) }
+        if let target = answer.moveTo {
+            (hasBegun, hasMoved, waitedFor) = (true, true, "the votes to move to the region of \(target)")
+            return .waiting(for: reason)
+        }
         if primary.epoch <= epoch, primary.step == .open {
             guard hasBegun || now - beganAt > Self.startTimeout else { return .waiting(for: reason) }
             let problems = answer.servers.first { $0.name == primary.server }?.codedProblems ?? []

@@ -47,7 +47,9 @@ private struct PrimaryChangeResult: Encodable {
 extension PrimaryChangeCommand {
     var to: String? { options.to }
 
-    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome { try await changePrimary(client) }
+
+    func changePrimary(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         if options.dryRun {
             try await checkPrimary(client)
             return try await showPlan(client)
@@ -81,30 +83,29 @@ extension PrimaryChangeCommand {
             begin = .now
         }
         var deadline = begin + (options.timeout?.duration ?? .seconds(60))
-        let (left, primary) = try await change(request, client, until: &deadline)
+        let (left, primary, hasMoved) = try await change(request, client, until: &deadline)
         let isChange = left >= known.epoch || known.server == nil
         try await FailoverProgress.waitForWrites(to: primary.name, isNew: isChange, client, until: deadline, report: reportProgress)
         if let failure = FailoverProgress.failure(primary: primary.name, wanted: to, former: isChange ? known.server : nil) {
             throw failure
         }
-        let milliseconds = (ContinuousClock.now - begin) / .milliseconds(1)
-        let seconds = (milliseconds / 10).rounded() / 100
-        switch connection.output {
-        case .json:
-            let result = PrimaryChangeResult(server: primary.name, epoch: primary.epoch, seconds: seconds)
-            StandardStreams.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
-        case .table:
-            let text = "\(primary.name) is the primary" + (isChange ? "; the change took \(seconds) s\n" : " already\n")
-            StandardStreams.write(Array(text.utf8))
-        }
+        try printResult(server: primary.name, epoch: primary.epoch, isChange: isChange, since: begin)
+        if hasMoved, let alert = await alerts(client).first(where: { $0.has(.regionAlone) }) { warn(alert.message) }
         return outcome
+    }
+
+    func printResult(server: String, epoch: UInt64, isChange: Bool, since begin: ContinuousClock.Instant) throws(ToolError) {
+        let seconds = ((ContinuousClock.now - begin) / .milliseconds(10)).rounded() / 100
+        try print(result: PrimaryChangeResult(server: server, epoch: epoch, seconds: seconds)) {
+            "\(server) is the primary" + (isChange ? "; the change took \(seconds) s\n" : " already\n")
+        }
     }
 
     /// Requests the change, and waits until another server is the primary.
     ///
-    /// - Returns: also the epoch that was left.
+    /// - Returns: also the epoch that was left, and whether the votes have moved first.
     private func change(_ request: FailoverRequest, _ client: AdminClient, until deadline: inout ContinuousClock.Instant)
-        async throws(ToolError) -> (left: UInt64, primary: (name: String, epoch: UInt64))
+        async throws(ToolError) -> (left: UInt64, primary: (name: String, epoch: UInt64), hasMoved: Bool)
     {
         var wait: StatementWait? = options.away ? StatementWait(from: .now, until: deadline) : nil
         while true {
@@ -117,7 +118,8 @@ extension PrimaryChangeCommand {
             let left = try answer.decoded().epoch
             var progress = FailoverProgress(epoch: left, beganAt: .now)
             do throws(ToolError) {
-                return (left, try await progress.waitForPrimary(client, answer.endpoint, until: deadline, report: reportProgress))
+                let primary = try await progress.waitForPrimary(client, answer.endpoint, until: deadline, report: reportProgress)
+                return (left, primary, progress.hasMoved)
             } catch {
                 guard progress.isAborted, wait?.beginAgain(at: .now) == true else { throw error }
                 reportProgress("\(error.message); trying once more")

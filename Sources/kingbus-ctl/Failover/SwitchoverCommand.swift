@@ -12,6 +12,8 @@ struct SwitchoverCommand: PrimaryChangeCommand {
             seconds, it is aborted and the primary accepts writes again. With flow control (failover settings --target-lag), writes are \
             first throttled until the candidate has caught up.
 
+            A server in the standby region must be named with --to. The votes then move to that region first, and nothing is lost.
+
             The command waits until the new primary accepts writes. Ctrl-C ends only the wait: a switchover that has started continues. \
             If the specified server is already the primary, nothing changes. If the primary is down, the command refuses; use \
             kingbus-ctl failover.

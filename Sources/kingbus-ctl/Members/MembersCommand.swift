@@ -74,12 +74,13 @@ struct MembersCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.add(MemberAddition(name: name, peer: peer))
+            let isStandby = (try? await client.call(API.status))?.isStandby(name) == true
+            let future = isStandby ? "it is in the standby region, so it does not vote" : "it becomes a voter once it has caught up"
             try print(answer) { () throws(ToolError) in
                 try answer.decoded().role(of: name) == .learner
-                    ? "member \(name) added; it becomes a voter once it has caught up (see kingbus-ctl members list)\n"
-                    : "\(name) is a member\n"
+                    ? "member \(name) added; \(future) (see kingbus-ctl members list)\n" : "\(name) is a member\n"
             }
-            if (try? answer.decoded())?.members.count == 2 {
+            if !isStandby, (try? answer.decoded())?.members.count == 2 {
                 warn("with two voters, losing either one stops the cluster and blocks all commits that wait for it; add a third node")
             }
             return .success

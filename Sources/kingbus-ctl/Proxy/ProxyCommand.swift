@@ -50,7 +50,7 @@ struct ProxyCommand: CtlCommand {
         transform: WaitTime.init(typed:))
     var wait: WaitTime?
 
-    @Option(help: ArgumentHelp("Prefer the replicas in this zone.", valueName: "name"))
+    @Option(help: ArgumentHelp("Prefer the replicas in this zone or region.", valueName: "name"))
     var zone: String?
 
     @Flag(

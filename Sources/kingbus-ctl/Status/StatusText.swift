@@ -47,6 +47,7 @@ struct StatusText {
         table.add(["executed", Wording.briefSet(status.executedGTIDSet)])
         table.add(["purged", Wording.briefSet(status.purgedGTIDSet)])
         for (name, value) in Self.upstreamRows(status) + lagRows { table.add([name, value]) }
+        if let regions = status.regions { table.add(["regions", Self.text(regions)]) }
         if let encryption = status.encryption { table.add(["encryption", Self.text(encryption)]) }
         if let archive = status.archive { table.add(["archive", archive.line]) }
         if let drill = status.drill {
@@ -57,6 +58,14 @@ struct StatusText {
             if lines.count > Self.maxBackups { table.add(["", "… and \(lines.count - Self.maxBackups) more; --output json lists all"]) }
         }
         return table.text
+    }
+
+    private static func text(_ regions: RegionsAnswer) -> String {
+        guard let voting = regions.voting, let standby = regions.standby else { return "the votes are moving" }
+        let loss = regions.lossSeconds.map {
+            "; a loss of \(voting) would cost " + ($0 == 0 ? "no commit" : "\(Wording.seconds($0)) of commits")
+        }
+        return "\(voting) votes, \(standby) is the standby" + (loss ?? "")
     }
 
     private static func text(_ encryption: EncryptionAnswer) -> String {

@@ -1,8 +1,11 @@
 import ClusterAPI
 import Common
 import LogFormat
+import Logging
+import NodeAdmin
 import NodeBase
 import NodeConsensus
+import NodeOperations
 import NodePeers
 import NodeStatus
 import Synchronization
@@ -10,7 +13,7 @@ import Synchronization
 /// Calls the members of the cluster from before a recovery, while this node leads.
 ///
 /// Before the claim, the calls change nothing, and show whether the old cluster still has a quorum. After it, they stop each former member
-/// that comes back, however late.
+/// that comes back, however late. If a region lists that member, it is then added again.
 final class FormerMemberCaller: Sendable {
     /// What was last found at a former member's address.
     struct Finding: Sendable {
@@ -24,6 +27,8 @@ final class FormerMemberCaller: Sendable {
         /// Each address has a call of its own, so that a host that is off does not delay the others.
         var calling: Set<HostPort> = []
         var rounds: Int = 0
+        /// Why the node at an address was last refused, so that the log has each reason once.
+        var refusals: [HostPort: String] = [:]
     }
 
     /// An hour after the recovery, only every fifth round calls: the hosts may be gone for good.
@@ -32,10 +37,12 @@ final class FormerMemberCaller: Sendable {
     private let consensus: Consensus
     private let peers: Peers
     private let observer: ClusterObserver
+    private let members: MembersAPI
+    private let logger: Logger
     private let state: Mutex<State> = Mutex(State())
 
-    init(consensus: Consensus, peers: Peers, observer: ClusterObserver) {
-        (self.consensus, self.peers, self.observer) = (consensus, peers, observer)
+    init(consensus: Consensus, peers: Peers, observer: ClusterObserver, members: MembersAPI, logger: Logger) {
+        (self.consensus, self.peers, self.observer, self.members, self.logger) = (consensus, peers, observer, members, logger)
     }
 
     /// Reports what the last calls have found, and begins the next ones. Call this once a second.
@@ -66,9 +73,25 @@ final class FormerMemberCaller: Sendable {
 
     private func call(_ address: HostPort, with call: FormerMemberCall) async {
         let found = try? await peers.call(address, with: call)
+        if let found, found.hello.clusterID == nil || found.response?.isReplaced == true { await addAgain(found.hello.name, at: address) }
         state.withLock { state in
             state.calling.remove(address)
             state.findings[address] = found.flatMap { $0.hello.clusterID == nil ? nil : Finding(hello: $0.hello, response: $0.response) }
+        }
+    }
+
+    /// Adds a replaced node of a region, or one that is empty because an earlier leader has admitted it.
+    private func addAgain(_ name: String, at address: HostPort) async {
+        let log = consensus.committed.snapshot.state
+        // Until the log has inherited, it is not known which of the node's transactions are abandoned.
+        guard log.settings.failover.regions.region(of: name) != nil, !log.settings.failover.isInheriting,
+            !log.membership.members.contains(where: { $0.name == name })
+        else { return }
+        do throws(AdminError) { _ = try await members.addMember(MemberAddition(name: name, peer: "\(address)")) } catch {
+            guard !error.has(.changeInProgress),
+                state.withLock({ $0.refusals.updateValue(error.message, forKey: address) }) != error.message
+            else { return }
+            logger.warning("failed to add the former member \(name) again: \(error.message)")
         }
     }
 

@@ -57,6 +57,15 @@ final class LeadershipPolicy: Sendable {
         }
     }
 
+    /// Lets the votes go to the other region, which ends this node's leadership. Unless a switchover waits for that, the running tasks
+    /// end first: one of them may be making the new primary writable.
+    func prepareLossOfVote(_ proceed: @escaping @Sendable () -> Void) {
+        guard consensus.committed.snapshot.state.settings.failover.regions.move != nil || !failover.isBusy, !upstream.status.isWaking else {
+            return
+        }
+        upstream.prepareTransfer(proceed)
+    }
+
     /// Transfers leadership if this node cannot pull from a semi-synchronous primary, because of the network or a full disk, and another one can. The
     /// same holds if only another node reaches a server that could become the next primary.
     func leaveIfIsolated() {

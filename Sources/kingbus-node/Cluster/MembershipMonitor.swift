@@ -86,18 +86,20 @@ final class MembershipMonitor: Sendable {
     /// Disconnects replicas that have everything if there has been no leader for some time. This node may be cut off from a majority that has
     /// new transactions. The replicas reconnect at once, and are refused until they try the next of their sources. A removed node does not wait
     /// for a leader.
+    ///
+    /// A node of the standby region keeps its readers: it has no quorum whenever the link is down, and they have no better node then.
     func disconnectReplicasIfIsolated() {
-        let now = NIODeadline.now()
-        let (hasLeader, isRemoved) = (consensus.hasLeader, isRemoved)
-        let silence = leaderSeen.withLock { seen in
-            if hasLeader { seen = now }
-            return now - seen
-        }
-        let maxSilence = max(Self.leaderlessTimeout, electionTimeout * 3)
-        let isIsolated = silence >= maxSilence || isRemoved
-        mysql.setIsolated(isIsolated)
-        if isIsolated { mysql.registry.closeWaitingDumps(after: isRemoved ? .zero : maxSilence) }
+        if consensus.hasLeader { leaderSeen.withLock { $0 = .now() } }
+        let isRemoved = isRemoved
+        let sendsAway = isRemoved || isIsolated && !consensus.committed.snapshot.state.isStandby(identity.name)
+        mysql.setIsolated(sendsAway)
+        if sendsAway { mysql.registry.closeWaitingDumps(after: isRemoved ? .zero : maxSilence) }
     }
+
+    /// Whether there has been no leader for a long time, or this node was removed.
+    var isIsolated: Bool { isRemoved || !consensus.hasLeader && .now() - leaderSeen.withLock { $0 } >= maxSilence }
+
+    private var maxSilence: TimeAmount { max(Self.leaderlessTimeout, electionTimeout * 3) }
 
     /// Stores the new addresses of members that have moved. Otherwise, no node would know them after a restart of all nodes.
     func noteMovedMembers() {

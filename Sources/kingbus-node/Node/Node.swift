@@ -49,6 +49,7 @@ final class Node: Sendable {
     private let archiveOpener: ArchiveOpener
     private let archiver: Archiver
     private let sampler: Sampler
+    private let regionLoss: RegionLoss
     private let routes: AdminRoutes
     private let reloader: Reloader
     private let certificateMonitor: CertificateMonitor
@@ -158,7 +159,9 @@ final class Node: Sendable {
             limits: ports.budgets.reached, repairStatus: { [repair] in repair.status }, isRemoved: { [membership] in membership.isRemoved })
         observer.certificates.set((try? configuration.certificates()) ?? [])
         observer.sharedFiles.set(configuration.sharedFiles())
-        formerMembers = FormerMemberCaller(consensus: consensus, peers: peers, observer: observer)
+        let members = MembersAPI(
+            identity: identity, consensus: consensus, peers: peers, upstream: upstream, observer: observer, logger: logger)
+        formerMembers = FormerMemberCaller(consensus: consensus, peers: peers, observer: observer, members: members, logger: logger)
         replaced = ReplacedNode(
             log: log, consensus: consensus, indexes: mysql.indexes, forcesNewCluster: configuration.forcesNewCluster, logger: logger)
         let proposer = SettingsProposer(consensus: consensus, observer: observer, logger: logger)
@@ -185,15 +188,20 @@ final class Node: Sendable {
             consensus: consensus, upstream: upstream, failover: failover, mysql: mysql, reloader: reloader, observer: observer)
 
         sampler = Sampler(log: log, committed: committed, upstream: upstream, failover: failover, observer: observer)
+        regionLoss = RegionLoss(consensus: consensus, peers: peers, mysql: mysql, observer: observer)
+        let restart = RegionRestart(
+            log: log, consensus: consensus, secretFile: { [reloader] in reloader.configuration.secretFile }, failure: start.recoveryFailure,
+            logger: logger)
         let status = StatusAPI(consensus: consensus, observer: observer, sampler: sampler)
         let metrics = MetricsAPI(
             log: log, consensus: consensus, upstream: upstream, failover: failover, mysql: mysql, archiveOpener: archiveOpener,
             diskGuard: diskGuard, budgets: ports.budgets, observer: observer, heldBytes: { [purger] in purger.bytesHeldForConsumers($0) })
         let probes = ProbesAPI(consensus: consensus, mysql: mysql, port: ports.mysql, observer: observer, rejoins: configuration.rejoins)
         routes = AdminRoutes.make(
-            status: status, metrics: metrics, probes: probes, log: log, sealer: sealer, consensus: consensus, peers: peers,
+            status: status, metrics: metrics, probes: probes, members: members, log: log, sealer: sealer, consensus: consensus,
+            peers: peers,
             upstream: upstream, failover: failover, mysql: mysql, archiveOpener: archiveOpener, archiver: archiver, observer: observer,
-            proposer: proposer, purger: purger, comparison: rows, logger: logger)
+            proposer: proposer, purger: purger, comparison: rows, process: restart, logger: logger)
     }
 
     /// The longest time that a stopping node waits until readers have the rest of their transaction.
@@ -254,6 +262,7 @@ final class Node: Sendable {
                     .init(service: MySQLOpening { [self] in try openToClients() }, failureTerminationBehavior: .gracefullyShutdownGroup),
                     .init(service: RepeatingService { [self] in await purger.keepRetention() }),
                     .init(service: RepeatingService { [self] in sampler.recordSample() }),
+                    .init(service: RepeatingService { [self] in await regionLoss.measure() }),
                     .init(service: RepeatingService { [self] in formerMembers.callAll() }),
                     .init(service: RepeatingService { [self] in await attendToReplacement() }),
                     .init(service: HangupService { [self] in reloader.reloadOptions() }),
@@ -340,7 +349,8 @@ final class Node: Sendable {
         mysql.setClusterReplicas({ [self] in observer.clusterView().registeredReplicas }, onArrival: { reporter.reportSoon() })
         mysql.definitions.setSource { [self] () throws(DefinitionSource.Absence) in
             try DefinitionSource(
-                committed.snapshot.state.settings, isRead: observer.clusterView().upstream.state == .running, isIsolated: mysql.isIsolated,
+                committed.snapshot.state.settings, isRead: observer.clusterView().upstream.state == .running,
+                isIsolated: membership.isIsolated,
                 sealer)
         }
         let firstSettings = committed.snapshot.state.settings
@@ -377,6 +387,7 @@ final class Node: Sendable {
                 // Proxies wait for this signal.
                 observer.serverChanges.announce()
             }
+            consensus.onLosingVote = { [self] in leadership.prepareLossOfVote($0) }
             consensus.onMessages = { peers.send($0) }
             consensus.onMembershipChange = { peers.setMembers($0.members) }
             upstream.setFollowers { [self] in Set(observer.clusterView().replicas.compactMap(\.serverUUID)) }

@@ -5,7 +5,10 @@ import NodeBase
 /// Runs this program again with the same arguments, in the same process. So it needs no service manager, and one notices nothing.
 ///
 /// For the data directory and for all clients, this is the same as a crash.
-func restartProcess() -> Never {
+///
+/// - Parameter variables: added to its environment.
+func restartProcess(with variables: [String: String] = [:]) -> Never {
+    for (name, value) in variables { setenv(name, value, 1) }
     // A package update may have replaced the file. The new one has the same path.
     let path = ((try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? "").replacing(" (deleted)", with: "")
     // The ports and the lock of the data directory must be free afterwards.

@@ -47,17 +47,24 @@ struct ForcedCluster: Sendable {
                     + "kingbus-ctl recover --force-new-cluster \(ShellText.word(log.directory))",
                 exitCode: 64)
         }
-        log.stop()
         var request = RecoverRequest(directory: log.directory)
         request.secretFile = configuration.secretFile
+        do throws(NodeError) { try await recover(log, by: request) } catch { throw NodeError("--force-new-cluster failed: \(error)") }
+        return true
+    }
+
+    /// Stops the log, and makes its node the only member of a new cluster.
+    func recover(_ log: Log, by request: RecoverRequest) async throws(NodeError) {
+        log.stop()
+        let others = log.recovered.state?.membership.members.filter { memberID($0) != memberID(log.recovered.identity) } ?? []
         let plan: RecoverPlan
         do {
-            plan = try await NIOThreadPool.singleton.runIfActive { [request] in
+            plan = try await NIOThreadPool.singleton.runIfActive {
                 let plan = try RecoverPlan(request)
                 try plan.carryOut()
                 return plan
             }
-        } catch let error as ToolError { throw NodeError("--force-new-cluster failed: \(error)") }
+        } catch { throw NodeError("\(error)") }
         logger.warning(
             "this node continues as the only member of a new cluster. Transactions that only the former members have stored are missing, unless the upstream still has them",
             metadata: [
@@ -68,7 +75,6 @@ struct ForcedCluster: Sendable {
         if plan.state.settings.archive != nil, plan.state.settings.failover.servers.isEmpty {
             logger.warning("the archive is paused until you run kingbus-ctl archive resume")
         }
-        return true
     }
 
     /// Whether the running voters and this node can continue the cluster.

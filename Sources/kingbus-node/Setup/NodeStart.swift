@@ -23,6 +23,8 @@ struct NodeStart {
     var hardState: StoredHardState
     /// Whether the node has just created or joined its cluster.
     var isNew: Bool
+    /// Why the recovery of a ``RegionRestart`` has failed. The node has then stayed in its cluster.
+    var recoveryFailure: String?
 
     /// Opens the data directory. If it is empty, finds or creates the cluster.
     ///
@@ -47,6 +49,15 @@ struct NodeStart {
             throw NodeError("the data directory \(log.directory) belongs to the node '\(name)', not '\(configuration.name)'; \(way)")
         }
         if configuration.forcesNewCluster, try await ForcedCluster(configuration: configuration, logger: logger).carryOut(on: log) {
+            guard let again = try await opening.open() else { return nil }
+            log = again
+        }
+        var recoveryFailure: String?
+        if let request = RegionRestart.takeOrder(for: configuration) {
+            do throws(NodeError) { try await ForcedCluster(configuration: configuration, logger: logger).recover(log, by: request) } catch {
+                logger.error("failed to continue without the other region: \(error)")
+                recoveryFailure = "\(error)"
+            }
             guard let again = try await opening.open() else { return nil }
             log = again
         }
@@ -93,7 +104,7 @@ struct NodeStart {
             }
             return NodeStart(
                 configuration: configuration, log: log, sealer: sealer, peers: peers, core: core, state: state,
-                termRuns: recovered.termRuns, hardState: recovered.hardState, isNew: false)
+                termRuns: recovered.termRuns, hardState: recovered.hardState, isNew: false, recoveryFailure: recoveryFailure)
         }
         if configuration.seeds, !recovered.isReturning, !configuration.upstreamURLs.isEmpty, configuration.upstreamPassword == nil {
             configuration.upstreamPassword = PasswordInput.ask("Password of the upstream \(configuration.upstreamURLs[0]): ")

@@ -62,6 +62,7 @@ extension ApplyPlan {
         }
         // A member may only have another address in the file. Those that do not answer go first.
         let others = isKnown ? status.members.filter { !listed.contains($0.name) } : []
+        try checkRegions(of: additions.map(\.name))
         planChanges(adding: additions, former: former, removing: others.filter { !$0.reachable } + others.filter(\.reachable))
     }
 
@@ -80,6 +81,7 @@ extension ApplyPlan {
         func planNextRemoval(in plan: inout ApplyPlan) {
             guard let member = others.popFirst() else { return }
             plan.changesChannels = plan.changesChannels || plan.prunes
+            if plan.prunes { plan.removed.insert(member.name) }
             plan.planRemoval(of: "node \(member.name)") { [client, report = plan.report] () throws(ToolError) in
                 try await client.remove(member: member.name)
                 report("stop the node \(member.name), and install the new bundles on all other hosts to update their list of nodes")
@@ -98,7 +100,7 @@ extension ApplyPlan {
                 let temporary: [APIErrorCode] =
                     (addition.rejoin == true ? [.nameTaken] : []) + (former.contains(addition.name) ? AdminClient.restartCodes : [])
                 try await client.requestWithRetries(API.addMember, addition, alsoAfter: temporary)
-                try await client.waitUntilVoting(addition.name, report: report)
+                try await client.waitUntilCaughtUp(addition.name, report: report)
             }
             if addition.rejoin != true { planNextRemoval(in: &self) }
         }
@@ -118,13 +120,19 @@ extension AdminClient {
         }
     }
 
+    /// Waits until a member votes, or has the log if it is in the standby region.
+    ///
     /// - Throws: if the member gets nothing for a minute.
-    fileprivate func waitUntilVoting(_ name: String, report: (String) -> Void) async throws(ToolError) {
+    fileprivate func waitUntilCaughtUp(_ name: String, report: (String) -> Void) async throws(ToolError) {
         var deadline = Deadline(after: .seconds(60), pollingEvery: .milliseconds(200))
         var (last, reportAt): (UInt64?, ContinuousClock.Instant) = (nil, Deadline.now + .seconds(5))
+        var earlierEnd: UInt64?
         repeat {
-            guard let member = (try? await call(API.members))?.members.first(where: { $0.name == name }) else { continue }
-            if member.role != .learner, member.reachable { return }
+            guard let status = try? await call(API.status), let member = status.members.first(where: { $0.name == name }) else { continue }
+            // A report can be a second old, so the member is compared with an earlier end of the log.
+            let end = earlierEnd ?? status.commitIndex
+            earlierEnd = end
+            if member.reachable, member.role != .learner || status.isStandby(name) && member.appliedIndex ?? 0 >= end { return }
             if exchange(&last, with: member.matchIndex) != member.matchIndex { deadline.restart() }
             if Deadline.now > reportAt {
                 report("\(name) is copying the cluster log")

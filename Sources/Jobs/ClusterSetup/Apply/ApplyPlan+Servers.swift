@@ -97,6 +97,7 @@ extension ApplyPlan {
                 .failure, "\(primary.name) is the primary, but is not listed in the file",
                 hint: "run kingbus-ctl switchover first (or failover, if \(primary.name) is down), or run kingbus-ctl leave")
         }
+        if prunes { removed.formUnion(others.map(\.name)) }
         for server in others {
             planRemoval(of: server.name) { [client, report] () throws(ToolError) in
                 for note in try await client.remove(server, isLast: false) { report("\(server.name): \(note)") }

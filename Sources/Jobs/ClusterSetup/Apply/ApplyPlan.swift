@@ -19,6 +19,8 @@ struct ApplyPlan {
     var isIncomplete: Bool = false
     /// The members that do not answer. Their entries are as the file describes them, but they may have lost their data.
     var silentMembers: [String] = []
+    /// The nodes and servers that `--prune` removes.
+    var removed: Set<String> = []
     var addsServer: Bool = false
     /// Whether the replicas need other nodes or other TLS afterwards.
     var changesChannels: Bool = false
@@ -50,6 +52,7 @@ struct ApplyPlan {
         }
         let servers = try await client.call(API.servers)
         try planName(servers)
+        try planRegions(servers)
         try await planMembers()
         try await planRetention()
         planEncryption()
@@ -59,6 +62,7 @@ struct ApplyPlan {
         planRowComparison(servers)
         prepareTLS()
         try await planServers(servers)
+        planRegionRemovals(servers)
         planChannels(servers)
         planFailover(servers)
         planTLS(servers)

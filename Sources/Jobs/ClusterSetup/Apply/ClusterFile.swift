@@ -34,6 +34,8 @@ package struct ClusterFile {
     private(set) var isAutomatic: Bool?
     private(set) var policy = FailoverSettingsChange()
     private(set) var rowPolicy: RowRecord.Policy?
+    /// Empty for `regions: off`.
+    private(set) var regions: Regions?
     private(set) var archive: ArchiveSetup?
     private(set) var users: [User]?
     /// `repl`, with the file of its password that `init` has made. Nil if that file is missing.
@@ -103,7 +105,7 @@ package struct ClusterFile {
     private mutating func read(_ root: YAMLNode) throws(Problem) {
         let keys = [
             "cluster", "nodes", "token-file", "tls-ca", "retain-bytes", "retain-age", "segment-size", "encryption", "password-file",
-            "servers", "failover", "target-lag", "compare-rows", "archive", "users", "tls",
+            "servers", "regions", "failover", "target-lag", "compare-rows", "archive", "users", "tls",
         ]
         for (key, node) in try root.settings(keys) {
             switch key {
@@ -117,6 +119,7 @@ package struct ClusterFile {
             case "segment-size": retention.segmentSize = try node.parsed(key, Self.size.wanted, Self.size.parse)
             case "encryption": encryption = try node.parsed(key, "auto, on or off") { EncryptionSettings.Mode(parsing: $0.lowercased()) }
             case "servers": servers = try readServers(node)
+            case "regions": regions = try Self.readRegions(node)
             case "failover": try readFailover(node)
             case "target-lag":
                 policy.targetLag = try node.limit(key, Self.age)
@@ -194,6 +197,22 @@ package struct ClusterFile {
             servers.append((addition, file))
         }
         return servers
+    }
+
+    private static func readRegions(_ node: YAMLNode) throws(Problem) -> Regions {
+        var regions = Regions()
+        guard node.content != .text("off") else { return regions }
+        for (region, list) in try node.named("regions", example: "east: [kb1, kb2, kb3, db1, db2]") {
+            let example = "[kb4, db3]"
+            let names = try list.items("a region", example: example).map { (item) throws(Problem) in
+                try item.parsed("a region", "a list such as \(example)") { $0 }
+            }
+            regions.names[region] = Set(names)
+        }
+        if let problem = regions.isEmpty ? "regions must have two regions, or be off" : regions.problem {
+            throw Problem(node.line, problem)
+        }
+        return regions
     }
 
     private mutating func readFailover(_ node: YAMLNode) throws(Problem) {

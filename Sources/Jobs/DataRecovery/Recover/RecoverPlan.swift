@@ -82,7 +82,8 @@ package struct RecoverPlan: Sendable {
         }
         (advance, archiveURL, hidden) = (found?.advance, found?.url, found?.hidden ?? [])
         // Only a request with a source gets here without a node. `find` has then returned the end of the archive, or has thrown.
-        guard let state = found?.advance?.cluster.state ?? node?.state, let name = request.source?.name ?? node?.name else {
+        let own = node.map { $0.hasUnsafeTail ? $0.committed : $0.state }
+        guard let state = found?.advance?.cluster.state ?? own, let name = request.source?.name ?? node?.name else {
             preconditionFailure("a restore has thrown if it has found nothing")
         }
         (self.state, self.name) = (state, name)
@@ -161,6 +162,12 @@ package struct RecoverPlan: Sendable {
     /// The node's transactions that the new cluster lacks. They stay in `abandoned`.
     package var givenUp: GTIDSet { node?.state.stored.subtracting(state.executed) ?? GTIDSet() }
 
+    /// The archive's last commit, in seconds since 1970; nil unless the archive is newer than the node.
+    package var archivedAt: UInt64? { advance?.cluster.lastCommit }
+
+    /// Whether the node's uncommitted entries go to `abandoned`. A newer archive replaces them anyway.
+    var dropsTail: Bool { advance == nil && node?.hasUnsafeTail == true }
+
     /// The old members that may still run. If the directory is a copy, its own node can be one of them.
     var membersToCall: [Member] {
         guard !isDone, !request.isDetached else { return [] }
@@ -170,6 +177,15 @@ package struct RecoverPlan: Sendable {
     /// Writes the data directory. No node may use it.
     package func carryOut() throws(ToolError) {
         let (directory, options, endsFormerMembers) = (request.directory, try logOptions(), !request.isDetached)
+        if dropsTail {
+            do throws(LogError) {
+                let log = try Log.open(directory: directory, options: options)
+                defer { log.stop() }
+                try log.abandonUncommitted()
+            } catch { throw ToolError(dataDirectory: error) }
+            // The archive may have some of these entries, which are committed then.
+            return try RecoverPlan(request).carryOut()
+        }
         if let advance, case .restore = advance.transfer {
             try advance.cluster.restore(with: options, in: directory, restored.settings, endsFormerMembers: endsFormerMembers)
         } else {

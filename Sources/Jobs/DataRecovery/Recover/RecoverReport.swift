@@ -57,6 +57,9 @@ struct RecoverReport {
             "Kingbus reads later transactions from \(settings.failover.servers.isEmpty ? "the upstream" : "the newest server"), if its "
                 + "binlogs have them. If not, they are lost, and the loss can include commits that a semi-sync primary confirmed to its clients."
         )
+        if plan.dropsTail {
+            sentences.append("The node did not vote, so the entries that it does not know to be committed move to \(directory)/abandoned.")
+        }
         if plan.state.openRun != nil { sentences.append("The incomplete transaction will be discarded, and read again from its start.") }
         return sentences.joined(separator: " ")
     }

@@ -13,6 +13,9 @@ package struct RecoverRequest: Sendable {
     /// The store may be in the lost data centre, and an operator waits.
     private static let limits: StoreLimits = StoreLimits(idleMilliseconds: 10_000, retryMilliseconds: 5000)
 
+    /// The same while the application has no primary. A store in the lost region must not hold up the question.
+    private static let urgentLimits: StoreLimits = StoreLimits(idleMilliseconds: 4000, retryMilliseconds: 2000)
+
     /// The node's data directory.
     package let directory: String
     /// `--from-archive` and `--name`; nil if the directory must have a log, which names both.
@@ -29,6 +32,10 @@ package struct RecoverRequest: Sendable {
     package var isAfterHole: Bool = false
     /// Whether to use the node's log if the archive cannot be read, or has another history.
     package var isForced: Bool = false
+    /// Whether to use the node's log without a look at the archive.
+    package var skipsArchive: Bool = false
+    /// Whether the store gets only a few seconds to respond.
+    package var isUrgent: Bool = false
 
     package init(directory typed: String) { directory = typed.count > 1 && typed.hasSuffix("/") ? String(typed.dropLast()) : typed }
 
@@ -45,7 +52,7 @@ package struct RecoverRequest: Sendable {
     /// - Parameter stored: the archive in the node's log.
     /// - Returns: the archive, and the credentials from `--credentials-file`; nil without an archive.
     func openArchive(stored: ArchiveSettings?) throws(ToolError) -> (store: ArchiveStore, credentials: StoreCredentials?)? {
-        guard let url = source?.url ?? stored?.url else { return nil }
+        guard !skipsArchive, let url = source?.url ?? stored?.url else { return nil }
         var access = access
         if access?.keyFile == nil, stored?.sealedKeys.isEmpty != false { access?.keyFile = clusterKeyFile }
         // Whether plain HTTP is wanted was asked when the cluster's URL was set.
@@ -80,7 +87,9 @@ package struct RecoverRequest: Sendable {
                 ? try Sealer(file: foundSecretFile ?? "\(directory)/secret", makesKey: false, dataDirectory: directory)
                 : try InterimSecret().sealer
         } catch { throw ToolError(.failure, "its keys and credentials are encrypted with the node's secret, but \(error)") }
-        do { return try ArchiveOpener(sealer: sealer).connect(settings, limits: Self.limits) } catch { throw ToolError(error) }
+        do { return try ArchiveOpener(sealer: sealer).connect(settings, limits: isUrgent ? Self.urgentLimits : Self.limits) } catch {
+            throw ToolError(error)
+        }
     }
 }
 

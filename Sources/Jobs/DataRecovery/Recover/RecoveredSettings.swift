@@ -82,6 +82,7 @@ struct RecoveredSettings: Sendable {
     /// Removes the addresses, too. A stopped upstream is still asked for the definitions of tables, and one command would start it.
     private mutating func detach() {
         settings.archive?.isDetached = true
+        settings.failover.regions = Regions()
         for server in settings.failover.servers where server.name != settings.failover.primary?.server {
             _ = settings.unregister(server.name)
         }

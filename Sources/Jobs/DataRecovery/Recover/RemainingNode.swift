@@ -38,6 +38,14 @@ struct RemainingNode: Sendable {
     /// The last state that the node knows to be committed.
     var committed: LogState { recovered.committedState ?? state }
 
+    /// Whether the log ends with entries that a recovery must not keep; see ``LogState/recoveryDropsTail(of:)``.
+    var hasUnsafeTail: Bool {
+        recovered.commitIndex < state.index && recovered.committedState?.recoveryDropsTail(of: name) == true && !hasLeftCluster
+    }
+
+    /// An interrupted recovery may have made the node the only member, without recording that this is committed.
+    private var hasLeftCluster: Bool { others.isEmpty && !recovered.formerMembers.isEmpty }
+
     var others: [Member] {
         state.membership.members.filter { $0.name != name || $0.incarnation != recovered.identity.incarnation }
     }

@@ -230,7 +230,8 @@ struct ClusterKnowledge: Sendable {
     private func directionsOfNodes(at now: NIODeadline) -> Directions {
         var directions = servers(at: now)
         directions.replicaSeed = rules.replicaSeed
-        directions.fullReplicas = Set(observations.values.flatMap(\.answer.replicas).filter { $0.full == true }.map(\.address))
+        let reported = observations.values.flatMap { $0.answer.replicas + ($0.answer.standbyReplicas ?? []) }
+        directions.fullReplicas = Set(reported.filter { $0.full == true }.map(\.address))
         directions.knowsReplicas = primary?.isRegistered == true && observations.keys.contains(where: led.contains)
         guard let server = primary?.server else { return directions }
         // A leader that hangs does not know that the next one has given the switchover up.
@@ -274,8 +275,13 @@ struct ClusterKnowledge: Sendable {
 
     /// One node is enough for a replica, because another one may only be cut off from it.
     private var replicas: [[Destination]] {
-        let fitting = observations.values.flatMap(\.answer.replicas).filter { $0.lagSeconds <= rules.maxLagSeconds }
-        let groups = [fitting.filter { $0.zone == rules.zone }, fitting.filter { $0.zone != rules.zone }]
+        func fits(_ replica: ReadableReplica) -> Bool { replica.lagSeconds <= rules.maxLagSeconds }
+        let fitting = observations.values.flatMap(\.answer.replicas).filter(fits)
+        // Readers go to the standby region only if the proxy's zone is that region, or the zone of a replica there.
+        let standby = observations.values.map(\.answer).flatMap { answer in
+            (answer.standbyReplicas ?? []).filter { fits($0) && [answer.standbyRegion, $0.zone].contains(rules.zone) }
+        }
+        let groups = [fitting.filter { $0.zone == rules.zone } + standby, fitting.filter { $0.zone != rules.zone }]
         return (rules.zone == nil ? [fitting] : groups).filter { !$0.isEmpty }.map { group in
             Set(group.map { Destination(name: $0.name, address: $0.address) }).sorted { ($0.name, $0.address) < ($1.name, $1.address) }
         }

@@ -16,6 +16,8 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case recoveryWaits = "recovery_waits"
     case clusterReplaced = "cluster_replaced"
     case transactionsAbandoned = "transactions_abandoned"
+    case regionBehind = "region_behind"
+    case regionAlone = "region_alone"
     case diskSpace = "disk_space"
     case diskTooSmall = "disk_too_small"
     case diskStalled = "disk_stalled"

@@ -61,6 +61,12 @@ extension ClusterSettings {
             let skipped = policy.skip.isEmpty ? "" : ", without \(policy.skip.joined(separator: ", "))"
             messages.append("compare-rows was set to " + (policy.isOn ? "\(policy.percent)%\(skipped)" : "off"))
         }
+        if case let regions = failover.regions, regions.names != old.failover.regions.names {
+            messages.append(regions.isEmpty ? "the regions were removed" : "the regions were set to \(regions.summary)")
+        }
+        if let move = failover.regions.move, move.server != old.failover.regions.move?.server {
+            messages.append("a switchover to \(move.server) was requested, and begins when its region has the votes")
+        }
         if archive?.url != old.archive?.url {
             messages.append(archive.map { "the archive was set to \($0.url)" } ?? "the archive was disabled")
         }

@@ -42,6 +42,7 @@ public struct FailoverSettings: Hashable, Sendable {
     /// Nil if the cluster was never recovered while it had registered servers.
     package var recovery: Recovery?
     package var rows: RowRecord = RowRecord()
+    package var regions: Regions = Regions()
 
     /// The epoch of the primary, or of the last one if all servers were removed; 0 if there was none.
     package var epoch: UInt64 { primary?.epoch ?? retiredEpoch }
@@ -294,7 +295,7 @@ extension ClusterSettings {
         }
         // These transactions are still needed, because the server may be registered again, or be the upstream.
         (failover.undone, failover.covers, failover.uncheckedAtRemoved) = (old.undone, old.covers, old.uncheckedAtRemoved)
-        failover.rows = old.rows
+        (failover.rows, failover.regions.names) = (old.rows, old.regions.names)
         return true
     }
 
@@ -302,7 +303,7 @@ extension ClusterSettings {
     public mutating func leavePrimary(to target: String, at now: UInt64) -> Bool {
         guard var primary = failover.primary, primary.step == .open, target != primary.server else { return false }
         (primary.step, primary.target, primary.since) = (.leaving, target, now)
-        failover.primary = primary
+        (failover.primary, failover.regions.move) = (primary, nil)
         return true
     }
 
@@ -327,6 +328,7 @@ extension ClusterSettings {
             epoch: epoch + 1, step: .closed, server: primary.server, former: primary.server,
             target: target.isEmpty ? primary.target : target, cause: cause, since: now)
         failover.update(primary.server) { $0.standing = .left }
+        failover.regions.move = nil
         if cause.isAutomatic {
             let count = max(Int(failover.policy.maxPerHour), FailoverSettings.maxAutomaticChanges)
             failover.automaticChanges = failover.automaticChanges.suffix(count - 1) + [now]

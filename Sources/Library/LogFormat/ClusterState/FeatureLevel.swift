@@ -45,7 +45,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// Which readers need TLS or a password: ``ClusterSettings`` (fields 41 and 42), ``ClusterSettings/User`` (field 7) and ``TLSSettings``
     /// (field 4). ``ArchiveSettings``: whether it is unencrypted on purpose (field 20).
     /// The issuers of the servers' certificates: field 15 of ``RegisteredServer``, and field 39 of ``ClusterSettings``.
-    /// ``ClusterSettings``: the encryption of the log (fields 37 and 38), and the ``RowRecord`` (field 40).
+    /// ``ClusterSettings``: the encryption of the log (fields 37 and 38), the ``RowRecord`` (field 40), and the ``Regions`` (field 43).
     case nine = 9
 
     /// The highest level that this build reads and writes.
@@ -137,6 +137,7 @@ extension ClusterSettings {
         },
         Addition("the setting encryption", .nine) { $0.encryption != EncryptionSettings() },
         Addition("the comparison of rows", .nine) { $0.failover.rows != RowRecord() },
+        Addition("the setting regions", .nine) { $0.failover.regions != Regions() },
         Addition("a generation", .nine) { $0.failover.recovery != nil },
     ]
 

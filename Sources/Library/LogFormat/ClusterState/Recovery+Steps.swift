@@ -18,7 +18,7 @@ extension ClusterSettings {
         recovery.recovered = recovery.former == .first ? log : recovery.recovered.intersection(log)
         recovery.addSources(failover.servers.map(\.serverUUID), areRegistered: true)
         recovery.addSources(unregistered, areRegistered: false)
-        failover.recovery = recovery
+        (failover.recovery, failover.regions.move) = (recovery, nil)
         upstream.version += 1
         addEvent(HistoryEvent(.member, "the recovered cluster claimed generation \(recovery.generation)"))
         if keepsPrimary {

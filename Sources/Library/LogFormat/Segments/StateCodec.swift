@@ -74,7 +74,7 @@ extension ClusterSettings {
         static let formerSettings: UInt16 = 29, bypass: UInt16 = 30, retiredEpoch: UInt16 = 31, tls: UInt16 = 32
         static let serverLoginNeedsTLS: UInt16 = 41, checksLocalAccounts: UInt16 = 42
         static let formerPasswords: UInt16 = 33, recoveryHold: UInt16 = 34, cover: UInt16 = 35, recovery: UInt16 = 36
-        static let encryptionMode: UInt16 = 37, isEncrypted: UInt16 = 38, rows: UInt16 = 40
+        static let encryptionMode: UInt16 = 37, isEncrypted: UInt16 = 38, rows: UInt16 = 40, regions: UInt16 = 43
     }
     private enum VariableTag { static let name: UInt16 = 1, value: UInt16 = 2 }
     private enum IssuerTag { static let address: UInt16 = 1, issuer: UInt16 = 2 }
@@ -166,6 +166,7 @@ extension ClusterSettings {
         for cover in failover.encodedCovers() { writer.field(Tag.cover, cover) }
         if let recovery = failover.recovery { writer.field(Tag.recovery, recovery.encoded()) }
         if failover.rows != RowRecord() { writer.field(Tag.rows, failover.rows.encoded()) }
+        if failover.regions != Regions() { writer.field(Tag.regions, failover.regions.encoded()) }
         if featureLevel > .one { writer.field(Tag.featureLevel, featureLevel.encoded()) }
         return writer.bytes
     }
@@ -218,6 +219,7 @@ extension ClusterSettings {
             case Tag.cover: try failover.decodeCover(value)
             case Tag.recovery: failover.recovery = try Recovery(decoding: value)
             case Tag.rows: failover.rows = try RowRecord(decoding: value)
+            case Tag.regions: failover.regions = try Regions(decoding: value)
             case Tag.retiredEpoch: failover.retiredEpoch = try fields.integer(value)
             default: throw fields.unknownField()
             }

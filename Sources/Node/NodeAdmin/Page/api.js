@@ -109,6 +109,8 @@ function memberState(member) {
   if (!reachable && silence == null) return ["bad", "no report yet"];
   if (!reachable || silence >= SILENT) return ["bad", `no response for ${time(Math.round(silence))}`];
   if (stall >= SLOW_WRITE) return ["warn", `disk stalled for ${time(stall)}`];
+  const { names, standby } = seen.status?.regions ?? {};
+  if (names?.[standby]?.includes(member.name)) return ["", `standby in ${standby}`];
   const states = { learner: ["warn", "copying the cluster log"], candidate: ["warn", "requesting votes"] };
   return states[member.role] || ["", ""];
 }

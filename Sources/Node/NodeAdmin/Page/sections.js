@@ -166,7 +166,7 @@ function proxySection({ proxies }) {
   return [h("h2", {}, "Proxies"), table("Proxies", [["Name"], ["State"], ["Epoch", "number"]], rows), more];
 }
 
-function logSection({ members, node, executed_gtid_set: executed, purged_gtid_set: purged, commit_index: index, term, generation }) {
+function logSection({ regions, members, node, executed_gtid_set: executed, purged_gtid_set: purged, commit_index: index, term, generation }) {
   const { segments, retention } = seen;
   const rows = [];
   if (segments && retention) {
@@ -180,6 +180,11 @@ function logSection({ members, node, executed_gtid_set: executed, purged_gtid_se
         bar(size, retention.retain_bytes || size + free, retention.retain_bytes ? "Limit used" : "Disk used")]],
       ["Oldest data", start ? ago(start) : "unknown"],
       ["Retention", limits.some(limit => limit) ? `at most ${limits.filter(limit => limit).join(" and ")}` : "unlimited"]);
+  }
+  if (regions) {
+    const { voting, standby, loss_seconds: loss } = regions;
+    rows.push(["Regions", !voting ? "the votes are moving"
+      : joined(`${voting} votes`, `${standby} is the standby`, loss != null && `a loss of ${voting} would cost ${time(loss)}`)]);
   }
   rows.push(["Position", `entry ${count(index)}, term ${count(term)}${generation ? `, generation ${generation}` : ""}`],
     ["Executed", briefSet(executed)], ["Purged", briefSet(purged)]);

@@ -78,6 +78,8 @@ extension ClusterSettings {
             fields["compare_rows"] = .text(policy.isOn ? "\(policy.percent)%" : "off")
             for pattern in policy.skip { fields["compare_rows skip \(pattern)"] = .text("true") }
         }
+        if !failover.regions.isEmpty { fields["regions"] = .text(failover.regions.summary) }
+        if let move = failover.regions.move { fields["move_to"] = .text(move.server) }
         if failover.rows.isPassRequested { fields["compare_rows_requested"] = .text("true") }
         for maintenance in failover.maintenance {
             fields["maintenance of \(maintenance.subject)"] = .text("until \(UnixTime.text(maintenance.until)): \(maintenance.reason)")

@@ -5,6 +5,10 @@ import NodeUpstream
 extension FailoverDecision {
     /// A decision that the leader writes to the cluster log as one entry. Only a ``ServerTask`` changes a MySQL server.
     package enum Change: Hashable, Sendable {
+        /// Begin the switchover of a ``Regions/Move``.
+        case beginSwitchover
+        /// Give a move up, so that the votes return to the primary's region. The reason is a clause.
+        case endMove(reason: String)
         /// Abort a switchover, so that the primary stays.
         case abortSwitchover
         /// Remove each maintenance whose time is over.
@@ -68,6 +72,8 @@ extension FailoverDecision.Change {
     package func apply(to settings: inout ClusterSettings, epoch: UInt64, at now: UInt64) -> Bool {
         guard let primary = settings.failover.primary, primary.epoch == epoch else { return false }
         switch self {
+        case .beginSwitchover: return settings.failover.regions.move.map { settings.leavePrimary(to: $0.server, at: now) } ?? false
+        case .endMove: return settings.failover.regions.move.take() != nil
         case .abortSwitchover: return settings.keepPrimary(at: now)
         case .endMaintenance: settings.failover.endMaintenance { $0.until <= now }
         case .resumeMaintenance: return settings.resumeMaintenance(in: epoch, at: now)

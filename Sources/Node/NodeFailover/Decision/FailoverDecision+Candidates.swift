@@ -13,7 +13,9 @@ extension FailoverDecision {
 
     /// Servers that can become the primary, the best one first.
     package func candidates(besides excluded: Set<String>) -> [String] {
-        let allowed = view.settings.servers.filter { adopted == nil || $0.name == adopted }
+        let allowed = view.settings.servers.filter { server in
+            adopted.map { $0 == server.name } ?? (server.name == view.settings.primary?.target || reasonInRegion(of: server) == nil)
+        }
         return ordered(allowed.filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil })
     }
 
@@ -28,8 +30,9 @@ extension FailoverDecision {
     /// The zone of the primary, or of the former primary during a change; empty if it has none.
     var primaryZone: String { (view.settings.openPrimary ?? view.settings.primary.flatMap { view.settings[$0.former] })?.zone ?? "" }
 
-    /// Why `--no-cross-zones` keeps an automatic failover from choosing a server, as a clause; nil if it does not.
+    /// Why its region or `--no-cross-zones` keeps an automatic failover from choosing a server, as a clause; nil if they do not.
     package func zoneToStayIn(_ server: RegisteredServer) -> String? {
+        if let reason = reasonInRegion(of: server) { return reason }
         guard !view.settings.policy.crossesZones, !primaryZone.isEmpty, server.zone != primaryZone else { return nil }
         return "it is not in zone \(primaryZone), so it can only be promoted manually"
     }

@@ -39,6 +39,15 @@ extension FailoverDecision {
         return possible.map { (rank: rank($0), name: $0.name) }.min { $0.rank.lexicographicallyPrecedes($1.rank) }?.name
     }
 
+    /// The heir for an operator who wants a server as the primary. If another one has later transactions, or may still commit some, that one
+    /// comes first, so that a switchover can follow without a loss.
+    package func heir(preferring wanted: RegisteredServer) -> String? {
+        let isNewest = view.settings.servers.allSatisfy { other in
+            transactions(of: other, lackedBy: wanted).isEmpty && (other.name == wanted.name || !keepsPrimary(other))
+        }
+        return isNewest && reasonNotToClaim(for: wanted) == nil ? wanted.name : bestHeir
+    }
+
     /// The entry that claims the generation for a server.
     package func claim(for name: String) -> Change {
         .claim(
@@ -133,7 +142,8 @@ extension FailoverDecision {
         return reasonNotToPromoteHeir(server) ?? (ignoringChecks ? nil : pendingCheck(of: server, facts))
     }
 
-    private func reasonNeverToInherit(from server: RegisteredServer) -> String? {
+    /// Why no claim can name a server, as a clause; nil if one can.
+    package func reasonNeverToInherit(from server: RegisteredServer) -> String? {
         guard !server.isLeaving else { return "it is being detached from Kingbus" }
         guard let facts = observed(server.name) else {
             return view[server.name].facts.flatMap(server.reasonToLeaveAlone) ?? "it does not respond"

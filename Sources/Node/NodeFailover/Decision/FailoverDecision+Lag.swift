@@ -21,7 +21,7 @@ extension FailoverDecision {
 
     /// The server to which a switchover would go: the named one, or the best one if `name` is nil. Nil if it cannot be promoted.
     package func switchoverTarget(named name: String?) -> String? {
-        let wanted = view.settings.servers.filter { !primaryName.contains($0.name) && $0.name == name ?? $0.name }
+        let wanted = view.settings.servers.filter { !primaryName.contains($0.name) && isWanted($0, for: name ?? "") }
         return ordered(wanted.filter { reasonNotToSwitch(to: $0) == nil }).first
     }
 

@@ -43,6 +43,8 @@ extension FailoverDecision {
             // A replica with the same server_id would skip the new primary's transactions.
             .rule(isWorse: twin(of: server.name) != nil, "its server_id is unique", "another server has the same server_id"),
             .rule(isWorse: wouldMissTargetLag(server.name), "it catches up much sooner", "it needs much longer to catch up"),
+            // The votes have moved for a switchover, and commits at another server would cross the distance until they have returned.
+            .rule(isWorse: isFarFromVotes(server.name), "its region has the votes", "its region does not have the votes"),
             .rule(isWorse: !zone.isEmpty && server.zone != zone, "it is in zone \(zone)", "it is not in zone \(zone)"),
             .rule(isWorse: isRejoining(server), "it is replicating", "it is a former primary and has not rejoined as a replica yet"),
             Criterion(value: .max - server.priority, better: "it has the highest priority", worse: "it has a lower priority"),
@@ -117,6 +119,9 @@ extension FailoverDecision {
         case .abortSwitchover:
             let name = view.settings.primary?.server ?? ""
             return HistoryEvent(.cancelled, "the switchover was aborted because \(reasonToAbort(name))", subject: name)
+        case .endMove(let reason):
+            let name = view.settings.regions.move?.server ?? ""
+            return HistoryEvent(.cancelled, "the switchover to \(name) was given up because \(reason)", subject: name)
         case .standing(.undoing, let name, _, let gtids, _):
             // At this stage, the reason holds the GTIDs that are rolled back. Unregistered replicas may have received them directly.
             let readers = view[name].formerReaders

@@ -23,7 +23,7 @@ extension FailoverDecision {
 
     /// Whether a switchover could promote any server.
     package var hasSwitchoverTarget: Bool {
-        view.settings.servers.contains { !primaryName.contains($0.name) && reasonNotToSwitch(to: $0) == nil }
+        view.settings.servers.contains { !primaryName.contains($0.name) && isWanted($0, for: "") && reasonNotToSwitch(to: $0) == nil }
     }
 
     /// The next step that aborts a switchover: the old primary is made writable first, and then the log records that it stays.

@@ -23,6 +23,8 @@ struct FailoverObservation {
     }
 
     var settings: ClusterSettings
+    /// See ``Regions/voting(in:)``.
+    var votingRegion: String?
     /// See ``FailoverDecision/View/log``, ``FailoverDecision/View/required`` and ``FailoverDecision/View/purged``.
     var log: GTIDSet
     var required: GTIDSet
@@ -52,6 +54,7 @@ extension FailoverDecision.View {
     init(_ seen: FailoverObservation) {
         self.init(settings: seen.settings.failover, log: seen.log, required: seen.required)
         purged = seen.purged
+        votingRegion = seen.votingRegion
         storesRows = seen.settings.featureLevel >= .nine
         address = seen.address
         now = seen.now

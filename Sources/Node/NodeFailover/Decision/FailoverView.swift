@@ -21,6 +21,9 @@ extension FailoverDecision {
         /// Whether the cluster's feature level allows the ``RowRecord``.
         var storesRows = true
 
+        /// See ``Regions/voting(in:)``.
+        package var votingRegion: String?
+
         var servers: [String: ServerRecord] = [:]
         /// The address at which replicas connect to this node.
         var address: HostPort?

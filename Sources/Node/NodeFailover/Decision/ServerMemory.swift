@@ -9,11 +9,15 @@ struct ServerMemory: Sendable {
     /// The pause after a failed task, before the same server is changed again.
     static let backoff = TimeAmount.seconds(2)
 
+    /// For how long a node counts among the ``ServerRecord/triedSources``.
+    private static let sourcePause: TimeAmount = .seconds(60)
+
     private(set) var task: ServerTask?
     var hasFailed = false
     /// When the server was last changed. The response to an earlier poll is outdated.
     var changedAt = NIODeadline.uptimeNanoseconds(0)
     private var isMoveIncomplete = false
+    private var triedSources: [HostPort: NIODeadline] = [:]
     /// Whether the I/O thread was found stopped although no task had touched it.
     private var isStoppedByOperator = false
     private var retryTime: NIODeadline?
@@ -63,6 +67,8 @@ struct ServerMemory: Sendable {
         record.task = task
         record.hasFailed = hasFailed
         record.isMoveIncomplete = isMoveIncomplete
+        triedSources = triedSources.filter { now - $0.value < Self.sourcePause }
+        record.triedSources = Set(triedSources.keys)
         record.isBackingOff = retryTime.map { $0 > now } ?? false
         record.justRanOptionalTask = optionalTaskEndedAt.map { now - $0 < Self.backoff } ?? false
         record.evidence = evidence
@@ -102,7 +108,7 @@ struct ServerMemory: Sendable {
         switch task {
         // A failure to enable events starts no backoff, because a backoff at the primary would abort a switchover.
         case .enableEvents: return
-        case .receive: isMoveIncomplete = isFailure
+        case .receive(let node): (isMoveIncomplete, triedSources[node]) = (isFailure, now)
         case .findCrash where !isFailure: crashCheck = ServerRecord.CrashCheck(task: task, hasCrashed: outcome.hasCrashed)
         case .replicate where !isFailure: goal = nil
         default: break

@@ -83,6 +83,8 @@ package struct ServerRecord: Sendable {
     var hasFailed = false
     /// Whether a change of its replication source has failed or was interrupted. Kingbus may have left its I/O thread stopped.
     var isMoveIncomplete = false
+    /// The nodes at which this leader has pointed it in the last minute.
+    var triedSources: Set<HostPort> = []
     var evidence = Evidence()
     var crashCheck: CrashCheck?
 

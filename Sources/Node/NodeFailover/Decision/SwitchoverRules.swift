@@ -27,7 +27,7 @@ struct SwitchoverRules: ServerRuleList {
 
     /// If the operator has named a server, only that one can be the next primary.
     private var wanted: [RegisteredServer] {
-        view.settings.servers.filter { $0.name != name && (primary.target.isEmpty || $0.name == primary.target) }
+        view.settings.servers.filter { $0.name != name && decision.isWanted($0, for: primary.target) }
     }
 
     /// The ``wanted`` servers that can be promoted now, the best one first.

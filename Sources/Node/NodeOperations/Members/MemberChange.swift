@@ -115,6 +115,14 @@ package enum MemberChange {
         return next
     }
 
+    /// - Throws: 409 for a node of the standby region, which neither votes nor leads.
+    static func checkIsNotStandby(_ name: String, in membership: Membership, _ regions: Regions) throws(AdminError) {
+        guard regions.standby(in: membership).contains(where: { $0.name == name }) else { return }
+        throw AdminError(
+            .conflict, code: .notAVoter, message: "'\(name)' is in the standby region, whose nodes do not vote",
+            hint: "The votes move with the primary: kingbus-ctl switchover --to a server in that region.")
+    }
+
     /// The next leader.
     ///
     /// - Parameters:

@@ -13,8 +13,9 @@ import Raft
 
 /// Transfers of leadership. Only the leader does this.
 extension MembersAPI {
-    func transferLeadership(_ transfer: LeaderTransfer) async throws(AdminError) -> LeaderAnswer {
+    package func transferLeadership(_ transfer: LeaderTransfer) async throws(AdminError) -> LeaderAnswer {
         let view = observer.clusterView()
+        if let name = transfer.to { try MemberChange.checkIsNotStandby(name, in: view.membership, view.regions) }
         let target = try MemberChange.successor(transfer.to, in: view.membership, leader: identity.name, isReachable: view.isReachable)
         guard target?.name != identity.name else { return try LeaderAnswer(own: identity.name, role: consensus.currentRole) }
         let promise = consensus.loop.makePromise(of: Consensus.TransferOutcome.self)

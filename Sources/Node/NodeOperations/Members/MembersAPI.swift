@@ -14,7 +14,7 @@ import NodeUpstream
 import Raft
 
 /// Changes of the members. Only the leader makes them.
-struct MembersAPI: MembersBackend {
+package struct MembersAPI: MembersBackend {
     let identity: MemberIdentity
     let consensus: Consensus
     let peers: Peers
@@ -22,19 +22,27 @@ struct MembersAPI: MembersBackend {
     let observer: ClusterObserver
     let logger: Logger
 
+    package init(
+        identity: MemberIdentity, consensus: Consensus, peers: Peers, upstream: Upstream, observer: ClusterObserver, logger: Logger
+    ) {
+        (self.identity, self.consensus, self.peers) = (identity, consensus, peers)
+        (self.upstream, self.observer, self.logger) = (upstream, observer, logger)
+    }
+
     private var committed: CommittedLog { consensus.committed }
 
     private static let maxNameBytes = 255
 
-    func membersAnswer() -> MembersAnswer { observer.clusterView().membersAnswer }
+    package func membersAnswer() -> MembersAnswer { observer.clusterView().membersAnswer }
 
-    func addMember(_ addition: MemberAddition) async throws(AdminError) -> MembersAnswer {
+    package func addMember(_ addition: MemberAddition) async throws(AdminError) -> MembersAnswer {
         guard (1...Self.maxNameBytes).contains(addition.name.utf8.count) else {
             throw .badRequest("a member name must be 1 to \(Self.maxNameBytes) bytes long")
         }
         guard let address = HostPort(parsing: addition.peer, defaultPort: MemberAddition.defaultPort) else {
             throw .badRequest("peer is not a valid address", hint: "Specify it as host:7707.")
         }
+        try committed.snapshot.state.settings.failover.regions.checkIsListed(addition.name)
         var hello = try await ask(addition.name, at: address)
         let rejoins = addition.rejoin == true && hello.name == addition.name
         if rejoins {
@@ -60,7 +68,7 @@ struct MembersAPI: MembersBackend {
         return membersAnswer()
     }
 
-    func removeMember(_ name: String) async throws(AdminError) -> MembersAnswer {
+    package func removeMember(_ name: String) async throws(AdminError) -> MembersAnswer {
         let view = observer.clusterView()
         let own = memberID(identity)
         try await changeMembership { membership, consensus throws(AdminError) in
@@ -70,9 +78,10 @@ struct MembersAPI: MembersBackend {
         return membersAnswer()
     }
 
-    func promoteMember(_ name: String) async throws(AdminError) -> MembersAnswer {
+    package func promoteMember(_ name: String) async throws(AdminError) -> MembersAnswer {
         try await changeMembership { membership, consensus throws(AdminError) in
-            try MemberChange.promoting(name, in: membership, hasCaughtUp: consensus.hasCaughtUp)
+            try MemberChange.checkIsNotStandby(name, in: membership, consensus.latestState.settings.failover.regions)
+            return try MemberChange.promoting(name, in: membership, hasCaughtUp: consensus.hasCaughtUp)
         }
         return membersAnswer()
     }

@@ -54,7 +54,10 @@ struct FailoverAPI: FailoverBackend {
             return FailoverAnswer(epoch: epoch)
         }
         let isForced = request.force == true
+        let move = committed.snapshot.state.settings.failover.regions.move
+        if let move, !isForced, request.to == move.server { return FailoverAnswer(epoch: primary.epoch) }
         if primary.step == .open, primary.server == request.to {
+            if move != nil { try await commitStep(overruling: []) { $0.failover.regions.move.take() != nil } }
             // The bypass of a former primary keeps this one from being opened.
             let others = failover.view().bypasses.filter {
                 $0.primaryUUID != committed.snapshot.state.settings.failover.openPrimary?.serverUUID
@@ -82,6 +85,14 @@ struct FailoverAPI: FailoverBackend {
             }
             if isForced { failover.waiveHook(in: primary.epoch) }
             return FailoverAnswer(epoch: primary.epoch - 1)
+        }
+        if overview.movesVotes(for: request) {
+            try await commitStep(overruling: []) { settings in
+                guard settings.failover.primary == primary, settings.failover.regions.move == nil else { return false }
+                settings.failover.regions.move = Regions.Move(to: target, at: UnixTime.now.seconds)
+                return true
+            }
+            return FailoverAnswer(epoch: primary.epoch)
         }
         let closing = FailoverDecision.Change.stopAcknowledging(
             adopts ? .adoption : .request, target: target, lossRisk: overview.view.lossRisk, respondedAt: overview.view.respondedAt)

@@ -99,13 +99,17 @@ final class RoutingAPI: RoutingBackend {
         if settings.interruptedPrimary != nil { answer.mayUseFormer = true }
         answer.drain = answer.primary.step == .leaving ? drain?.number ?? 0 : 0
         if answer.drain != 0, drain?.closesPaused == true { answer.cutsWaiting = true }
-        answer.replicas = settings.servers.compactMap { server in
+        let replicas: [ReadableReplica] = settings.servers.compactMap { server in
             guard let lag = failover.lagSeconds(ofReadable: server.name) else { return nil }
             var replica = ReadableReplica(
                 name: server.name, address: server.address, zone: server.zone.isEmpty ? nil : server.zone, lagSeconds: lag)
             if failover.isFull(server.name) { replica.full = true }
             return replica
         }
+        answer.standbyRegion = settings.primaryRegion.flatMap(settings.regions.other)
+        let standby = answer.standbyRegion.flatMap { settings.regions.names[$0] }
+        answer.replicas = replicas.filter { standby?.contains($0.name) != true }
+        answer.standbyReplicas = standby.map { names in replicas.filter { names.contains($0.name) } }
         if isReplaced || settings.awaitsClaim { answer.standAside(isReplaced: isReplaced) }
         var hasher = Hasher()
         hasher.combine(answer.generation)
@@ -113,6 +117,8 @@ final class RoutingAPI: RoutingBackend {
         hasher.combine(answer.primary)
         hasher.combine(answer.writable)
         hasher.combine(answer.replicas)
+        hasher.combine(answer.standbyRegion)
+        hasher.combine(answer.standbyReplicas)
         hasher.combine(answer.drain)
         hasher.combine(answer.cutsWaiting)
         answer.tag = String(UInt(bitPattern: hasher.finalize()), radix: 36)

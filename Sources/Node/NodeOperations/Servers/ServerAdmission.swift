@@ -158,6 +158,7 @@ struct ServerAdmission: Sendable {
     /// - Throws: 409 with the reason.
     func checkPlace(_ settings: ClusterSettings, serverUUID: String) throws(AdminError) {
         let failover = settings.failover
+        try failover.regions.checkIsListed(server.name)
         if let known = failover[server.name], known.serverUUID != serverUUID {
             throw .notAdded(
                 .serverExists, "the name '\(server.name)' belongs to a different server (server_uuid \(known.serverUUID))",

@@ -107,8 +107,8 @@ package final class MySQLService: Sendable {
         catchUp(completion)
     }
 
-    /// Whether there has been no leader for a long time.
-    package var isIsolated: Bool { isolation.withLock { $0.isIsolated } }
+    /// Whether replicas should ask another node, because this one has had no leader for a long time.
+    var isIsolated: Bool { isolation.withLock { $0.isIsolated } }
 
     package func setIsolated(_ isIsolated: Bool) {
         // Tools make a new UUID for each connection, so their counts would stay forever.

@@ -117,6 +117,22 @@ package struct RecoveryPointSearch: Sendable {
         return nil
     }
 
+    /// The commit time of the first transaction after an entry of the node's own log, in microseconds since 1970; nil if there is none.
+    ///
+    /// - Throws: as ``time(ofFirstOf:)``.
+    package func time(ofFirstAfterEntry index: UInt64) throws -> UInt64? {
+        for segment in segments.dropFirst(segments.lastIndex { $0.firstIndex <= index } ?? 0) {
+            let indexed = try open(segment)
+            let marks = indexed.index.marks
+            for mark in marks.indices.dropFirst(marks.lastIndex { $0.place.index <= index } ?? 0) {
+                if let time = try recoveryPoint(in: indexed, mark: mark, where: { $0.entryIndex > index })?.transaction?.time {
+                    return time
+                }
+            }
+        }
+        return nil
+    }
+
     /// The last transactions before a recovery point of this search, in the order of the log; fewer if the log begins there.
     ///
     /// - Throws: as ``recoveryPoint(at:after:)``.

@@ -76,6 +76,9 @@ package struct MetricsAPI: MetricsBackend {
                 "kingbus_member_match_index", "Index up to which a member's log is known to be durable and equal to the leader's.",
                 labels: ["member": member.name], index)
         }
+        if let seconds = view.regionsAnswer?.lossSeconds {
+            metrics.gauge("kingbus_region_loss_seconds", "Age of the oldest commit that the standby region lacks.", seconds)
+        }
         metrics.gauge("kingbus_term", "The Raft term.", role.term)
         metrics.gauge("kingbus_last_index", "Index of the last entry in the log.", role.lastIndex)
         metrics.gauge("kingbus_durable_index", "Index of the last entry that is durable on this node.", role.durableIndex)

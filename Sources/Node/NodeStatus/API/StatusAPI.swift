@@ -55,6 +55,7 @@ package struct StatusAPI: StatusBackend {
         let encryption = view.encryptionAnswer(state.settings.encryption)
         if state.settings.encryption != EncryptionSettings() || encryption.remainingBytes ?? 0 > 0 { answer.encryption = encryption }
         answer.drill = observer.drillOverview(view).answer
+        answer.regions = view.regionsAnswer
         answer.proxies = observer.proxies.statuses().nonEmpty
         if case let tls = observer.tlsAnswer, tls != TLSAnswer(TLSSettings(), sharedCertificate: false) { answer.tls = tls }
         if !answer.complaints.isEmpty, !answer.isTakingOver { answer.triage = Triage(answer, servers: servers.answer.servers) }

@@ -59,8 +59,11 @@ extension ClusterView: PrimaryWitnesses {
     package var sources: ReplicaSources {
         var serving: [HostPort] = []
         var lost: Set<HostPort> = []
+        var (places, behind): ([HostPort: String], Set<HostPort>) = ([:], [])
         for member in membership.members.filter(isSelf) + membership.members.filter({ !isSelf($0) }) {
             guard let address = HostPort(parsing: report(of: member)?.mysql ?? member.mysqlAddress) else { continue }
+            places[address] = regions.region(of: member.name)
+            if isBehind(member) { behind.insert(address) }
             if unreached.contains(memberID(member)) || reportAgeSeconds(member) ?? 0 > Self.lostSeconds {
                 lost.insert(address)
             } else if isReachable(member) {
@@ -70,7 +73,10 @@ extension ClusterView: PrimaryWitnesses {
         let known = membership.members.compactMap { HostPort(parsing: report(of: $0)?.mysql ?? $0.mysqlAddress) }
         // Several nodes may have one address, for example that of a load balancer.
         let all = (serving + known).reduce(into: [HostPort]()) { if !$0.contains($1) { $0.append($1) } }
-        return ReplicaSources(serving: serving, lost: lost.subtracting(serving), all: known.count == membership.members.count ? all : [])
+        var sources = ReplicaSources(
+            serving: serving, lost: lost.subtracting(serving), all: known.count == membership.members.count ? all : [])
+        (sources.regions, sources.behind) = (places, behind)
+        return sources
     }
 
     /// The seconds since any voter had contact with a server. An unreachable voter counts; a reachable one only if it could lead.
@@ -179,11 +185,12 @@ extension ClusterView: PrimaryWitnesses {
         return better.max { $0.rank < $1.rank }?.member
     }
 
-    /// The warning about a zone whose failure would leave no quorum; nil if there is no such zone, or if everything is in one zone.
+    /// The warning about a zone whose failure would leave no quorum; nil if there is no such zone, if everything is in one zone, or
+    /// if the operator has chosen that with regions.
     func zoneWarning(serverZones: [String]) -> String? {
         let voters = membership.voters
         let byZone = Dictionary(grouping: voters) { report(of: $0)?.zone ?? "" }.filter { !$0.key.isEmpty }
-        guard voters.count > 1, Set(byZone.keys).union(serverZones.filter { !$0.isEmpty }).count > 1,
+        guard regions.isEmpty, voters.count > 1, Set(byZone.keys).union(serverZones.filter { !$0.isEmpty }).count > 1,
             let (zone, members) = byZone.filter({ 2 * $0.value.count >= voters.count }).min(by: { $0.key < $1.key })
         else { return nil }
         return "zone \(zone) has \(members.count) of the \(voters.count) voters (\(members.map(\.name).joined(separator: ", "))); "

@@ -74,6 +74,18 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     package var encryption: ReportedEncryption?
     /// Only from a leader that works on a pass of the row comparison.
     var rowPass: ReportedPass?
+    /// Only from a leader whose standby region has a node; see ``RegionLoss``.
+    var regionLossSeconds: Double?
+    /// Only from a node of the standby region.
+    var standby: Standby?
+
+    /// What shows whether the standby region could take over.
+    struct Standby: Codable, Hashable, Sendable {
+        /// See ``ClusterReports/ageSeconds(at:in:applied:hasLeader:now:)``; nil if it is not known.
+        var logAgeSeconds: Double?
+        /// The proxies that poll this node itself.
+        var proxies: [String]
+    }
 
     /// Whether the node cannot poll a registered server, because its secret file lacks the secret that decrypts the server's password.
     func cannotPoll(_ server: String) -> Bool { secret.isWrong && failover.quietSeconds[server] == nil }

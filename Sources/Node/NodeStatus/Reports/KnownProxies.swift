@@ -22,6 +22,9 @@ package final class KnownProxies: Sendable {
         var sender: RoutingQuery.Sender
         var epoch: UInt64
         var at: NIODeadline
+        /// When this node first heard of this process, and when it last got a poll of it directly.
+        var knownSince: NIODeadline?
+        var polledAt: NIODeadline?
 
         /// For polls of the same proxy process, the sequence number decides, because a delayed report makes a poll look newer than it is.
         func isNewer(than other: Entry) -> Bool { sender.run == other.sender.run ? sender.sequence > other.sender.sequence : at > other.at }
@@ -29,6 +32,8 @@ package final class KnownProxies: Sendable {
 
     /// A proxy counts as lost after this time without a poll. It polls each node every two seconds, with a timeout of five.
     static let pollTimeout = TimeAmount.seconds(15)
+    /// A proxy that has stopped without a word must not look as if it polled only some nodes.
+    private static let livelyTime: TimeAmount = .seconds(5)
     /// A proxy is forgotten after this time. Its host may be gone permanently.
     static let maxAge = TimeAmount.hours(1)
     /// Beyond this number, stopped proxies are forgotten first, and then the proxies with the oldest polls.
@@ -38,7 +43,7 @@ package final class KnownProxies: Sendable {
 
     /// Records a proxy's poll of this node.
     package func recordPoll(_ sender: RoutingQuery.Sender, epoch: UInt64, at now: NIODeadline = .now()) {
-        merge([Entry(sender: sender, epoch: epoch, at: now)])
+        merge([Entry(sender: sender, epoch: epoch, at: now, polledAt: now)])
     }
 
     /// Records the polls that another member has reported.
@@ -49,7 +54,13 @@ package final class KnownProxies: Sendable {
 
     private func merge(_ new: [Entry]) {
         entries.withLock { entries in
-            for entry in new where entries[entry.sender.name].map(entry.isNewer) != false { entries[entry.sender.name] = entry }
+            for entry in new {
+                let known = entries[entry.sender.name]
+                var newer = known.flatMap { entry.isNewer(than: $0) ? nil : $0 } ?? entry
+                newer.knownSince = known?.sender.run == newer.sender.run ? known?.knownSince : entry.at
+                newer.polledAt = entry.polledAt ?? known?.polledAt
+                entries[entry.sender.name] = newer
+            }
             guard entries.count > Self.maxCount else { return }
             func rank(_ entry: Entry) -> (Int, NIODeadline) { (entry.sender.isStopping ? 0 : 1, entry.at) }
             for entry in entries.values.sorted(by: { rank($0) < rank($1) }).dropLast(Self.maxCount) { entries[entry.sender.name] = nil }
@@ -74,6 +85,18 @@ package final class KnownProxies: Sendable {
                 name: $0.sender.name, epoch: $0.epoch, silentSeconds: UInt64(clamping: (now - $0.at).nanoseconds / 1_000_000_000),
                 following: now - $0.at < Self.pollTimeout)
         }
+    }
+
+    /// The names of the proxies that poll this node itself.
+    func polling(at now: NIODeadline = .now()) -> [String] {
+        recent(at: now).filter { $0.polledAt.map { now - $0 < Self.pollTimeout } == true }.map(\.sender.name)
+    }
+
+    /// The names of the proxies that poll any node, and have had the time to find all.
+    func established(at now: NIODeadline = .now()) -> [String] {
+        recent(at: now).filter { entry in
+            !entry.sender.isStopping && now - entry.at < Self.livelyTime && entry.at - (entry.knownSince ?? entry.at) > Self.pollTimeout
+        }.map(\.sender.name)
     }
 
     func alerts(at now: NIODeadline = .now()) -> [AlertAnswer] { timeoutAlerts(at: now) + refusalAlerts(at: now) }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import HTTPTypes
+import LogFormat
 import NodeAdmin
 import NodeBase
 import NodeFailover
@@ -14,6 +15,10 @@ extension AdminError {
     package static let noServers = AdminError(
         .conflict, code: .noServers, message: "no MySQL server is registered",
         hint: "Register the primary first, and then its replicas: kingbus-ctl servers add NAME URL")
+
+    package static func withoutRegion(_ name: String) -> AdminError {
+        .badRequest("no region has \(name)", hint: "List it under regions in the cluster configuration file, and apply the file.")
+    }
 
     package static func unknownServer(_ name: String) -> AdminError {
         AdminError(
@@ -45,4 +50,9 @@ extension AdminError {
                     + "Or accept their loss with kingbus-ctl failover --to \(name) --force.")
         }
     }
+}
+
+extension Regions {
+    /// - Throws: 400 if the cluster has regions, and none of them has this node or server.
+    package func checkIsListed(_ name: String) throws(AdminError) { if !isEmpty, region(of: name) == nil { throw .withoutRegion(name) } }
 }

@@ -51,7 +51,7 @@ extension ServerOverview {
         if server.name == best {
             return decision.reasonToPrefer(server.name, besides: Set([settings.openPrimary?.name].compactMap(\.self)))
         }
-        if let reason = decision.reasonNotToChoose(server) { return reason }
+        if let reason = decision.reasonNotToChoose(server) ?? decision.reasonInRegion(of: server) { return reason }
         let first = best ?? "another server"
         return decision.reasons(for: first, before: server.name).map { "\($0.worse), so \(first) is preferred" } ?? "\(first) is chosen"
     }
@@ -89,6 +89,12 @@ extension ServerOverview {
         if let next, settings[next].map(decision.needsReset) == true { warnings.append("the binlog files of \(next) would be deleted") }
         if let server = next.flatMap({ settings[$0] }), let reason = decision.reasonInRows(of: server) {
             warnings.append("\(server.name) would be promoted although \(reason)")
+        }
+        if let next, decision.isFarFromVotes(next), let region = settings.regions.region(of: next) {
+            let voters = settings.regions.members(in: region, of: cluster.membership).map(\.name)
+            if (1...2).contains(voters.count) {
+                warnings.append("only \(voters.joined(separator: " and ")) would vote, so all commits block if one node fails in \(region)")
+            }
         }
         if let next, !isForced, decision.mustCatchUp(next) {
             warnings.append("\(next) would first have to catch up, and flow control may throttle writes until then")

@@ -9,7 +9,7 @@ import NodeFailover
 /// What the status and `failover` report after a `recover`: why the cluster waits, the one command that continues, and what it has given up.
 extension ServerOverview {
     /// The alert while the cluster has not claimed its generation.
-    var recoveryAlert: AlertAnswer {
+    package var recoveryAlert: AlertAnswer {
         let prefix = "the recovered cluster acknowledges no commits and changes no server"
         guard let name = decision.bestHeir else {
             let reasons = settings.servers.compactMap { server in decision.reasonNotToClaim(for: server).map { "\(server.name): \($0)" } }
@@ -54,7 +54,7 @@ extension ServerOverview {
             return AlertAnswer(
                 code: .transactionsAbandoned, subject: transactions.holder, message: transactions.summary,
                 hint: "They may have been confirmed to clients, so reapply the changes you need on the primary. "
-                    + "The files also have other transactions, so select these: binlog-inspect --gtid \(transactions.gtids) FILE…. "
+                    + "The files also have other transactions, so print these as SQL with: binlog-inspect --format sql --gtid \(transactions.gtids) FILE…. "
                     + ending)
         }
     }

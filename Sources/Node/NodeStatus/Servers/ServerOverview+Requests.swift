@@ -37,6 +37,22 @@ extension ServerOverview {
                 hint: "kingbus-ctl servers list shows why. kingbus-ctl failover --force proceeds without making it read-only.")
         }
         try checkCandidates(for: request, after: primary)
+        if movesVotes(for: request), let name = request.to, let region = settings.regions.region(of: name),
+            let reason = cluster.reasonNotToMove(to: name, in: region)
+        {
+            throw AdminError(
+                .conflict, code: .noMajority, message: "region \(region) cannot take over the votes: \(reason)",
+                hint: "\(primary.server) remains the primary. kingbus-ctl status shows the nodes.")
+        }
+    }
+
+    /// Whether the votes must first move to the target's region. If the primary has failed, writers must not wait for that: the votes then
+    /// follow the next primary.
+    package func movesVotes(for request: FailoverRequest) -> Bool {
+        guard let name = request.to, settings.primary?.step == .open, request.force != true, !view.isPrimaryUnreachable else {
+            return false
+        }
+        return decision.isFarFromVotes(name) && settings.regions.region(of: name) != settings.primaryRegion
     }
 
     /// Whether a switchover would fail at its first step, which makes the reachable primary read-only.
@@ -91,6 +107,7 @@ extension ServerOverview {
     /// `isForced` means `--force`, or that there is no current primary. `isNamed` means that `--to` names this server.
     func reason(notToPromote server: RegisteredServer, isForced: Bool, isNamed: Bool) -> String? {
         if let reason = decision.reasonNotToChoose(server, isNamed: isForced && isNamed) { return reason }
+        if !isNamed, let reason = decision.reasonInRegion(of: server) { return reason }
         guard let primary = settings.openPrimary else { return nil }
         // Lag does not matter for a forced request, or if the primary does not respond: its clients are waiting anyway.
         guard !isForced, view[primary.name].facts != nil else { return decision.obstacleToPromotion(server.name) }
@@ -113,6 +130,7 @@ extension ServerOverview {
     /// The target of a primary change that is already running normally; nil if there is none, or if this request may replace it.
     private func competingTarget(of request: FailoverRequest) -> String? {
         guard let primary = settings.primary else { return nil }
+        if let move = settings.regions.move, request.force != true, !view.isPrimaryUnreachable { return move.server }
         // A switchover is making the primary read-only. Only `--force` overrides it.
         if primary.step == .leaving { return request.force == true ? nil : primary.target.isEmpty ? "the best candidate" : primary.target }
         // A server is chosen, and the request names another one. That is allowed if an operator has promoted the other server manually, or

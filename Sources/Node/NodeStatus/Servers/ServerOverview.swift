@@ -41,6 +41,7 @@ package struct ServerOverview: Sendable {
             servers: settings.servers.map { status($0, isCandidate: successors.contains($0.name)) }, primary: PrimaryAnswer(settings),
             automatic: settings.isAutomatic, waitsFor: cluster.failover.waitsFor.nonEmpty)
         answer.next = nextPrimary
+        answer.moveTo = settings.regions.move?.server
         answer.failoverSeconds = failoverSeconds
         answer.commitDelaySeconds = commitDelaySeconds
         answer.paused = settings.isAutomatic && settings.openPrimary != nil ? decision.reasonNotToReplace : nil

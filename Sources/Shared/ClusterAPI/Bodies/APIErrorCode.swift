@@ -200,6 +200,8 @@ package enum APIErrorCode: String, CaseIterable, Sendable {
     case bypassRunning = "bypass_running"
     /// The leader is still reconfiguring the server. Repeat the request.
     case handoverWorking = "handover_working"
+    /// The region that is to be given up shows a sign of life, so the request requires force.
+    case regionRuns = "region_runs"
 
     // MARK: The archive
 

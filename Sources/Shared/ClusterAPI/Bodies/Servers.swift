@@ -26,6 +26,8 @@ package struct ServersAnswer: APIObject {
     package var commitDelaySeconds: Double = 0
     @Field("The setting compare-rows. Absent if it has its default value.", .occasional)
     package var compareRows: RowSettings?
+    @Field("The target of a switchover that begins once the votes have moved to its region. Otherwise absent.", .occasional)
+    package var moveTo: String?
 
     package init() {}
 

@@ -63,6 +63,8 @@ package struct StatusAnswer: APIObject {
     package var proxies: [ProxyStatus]?
     @Field("The minimum TLS requirements for the cluster's connections. Absent if none of its fields is set.", .occasional)
     package var tls: TLSAnswer?
+    @Field("The two regions. Absent if the cluster has none.", .occasional)
+    package var regions: RegionsAnswer?
 
     package init() {}
 
