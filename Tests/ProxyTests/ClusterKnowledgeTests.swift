@@ -197,6 +197,18 @@ import Testing
         #expect(west.way(.reader, avoided: ["db2:3306", "db3:3306", "db1:3306"]) == "db1" && west.way() == "db1")
     }
 
+    @Test func `a reader goes to the standby region only if the proxy's zone names it`() {
+        var answer = RoutingAnswer(.open, "db1", epoch: 1, replicas: [("db2", nil, 0)])
+        answer.standbyRegion = "west"
+        answer.standbyReplicas = [ReadableReplica(name: "db3", address: "db3:3306", zone: "rack7", lagSeconds: 0)]
+        let ways = [nil, "east", "west", "rack7"].map { zone in
+            var proxy = Listener(zone: zone)
+            proxy.hear(answer)
+            return proxy.way(.reader, readers: ["db2:3306": 9])
+        }
+        #expect(ways == ["db2", "db2", "db3", "db2"])
+    }
+
     @Test func `the state file is used only for the same nodes, and a damaged one is an error`() throws {
         let folder = try TemporaryFolder()
         let path = folder.path("new/state.json")

@@ -8,8 +8,10 @@ package protocol BalancersBackend: Sendable {
     func reasonNotToWrite(to name: String) -> String?
     /// Why clients should not read from a server; nil if they should. Like ``reasonNotToWrite(to:)``, this must not wait.
     ///
-    /// - Parameter maxLag: in seconds; nil for any.
-    func reasonNotToRead(from name: String, maxLag: UInt64?) -> String?
+    /// - Parameters:
+    ///   - maxLag: in seconds; nil for any.
+    ///   - region: where the clients are; nil for the primary's region.
+    func reasonNotToRead(from name: String, maxLag: UInt64?, in region: String?) -> String?
 }
 
 extension AdminRoutes {
@@ -20,12 +22,15 @@ extension AdminRoutes {
             ) { (request) async throws(AdminError) in probe(node.reasonNotToWrite(to: request["name"])) },
             AdminRoute.text(
                 API.replicaCheck.template, "Returns 200 if clients can read from this replica, otherwise 503 with the reason.",
-                query: [.init(name: "max_lag", summary: "The maximum replication lag: seconds, or a string like 1m.")]
+                query: [
+                    .init(name: "max_lag", summary: "The maximum replication lag: seconds, or a string like 1m."),
+                    .init(name: "region", summary: "The region whose replicas pass. The default is that of the primary."),
+                ]
             ) { (request) async throws(AdminError) in
                 let text = request.query["max_lag"]
                 let maxLag = text.flatMap { UInt64($0) ?? QuantityText.seconds($0) }
                 guard maxLag != nil || text == nil else { throw .badRequest("\"max_lag\" must be seconds, or a duration like 1m") }
-                return probe(node.reasonNotToRead(from: request["name"], maxLag: maxLag))
+                return probe(node.reasonNotToRead(from: request["name"], maxLag: maxLag, in: request.query["region"]))
             },
         ]
     }

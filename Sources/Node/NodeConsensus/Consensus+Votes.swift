@@ -1,4 +1,5 @@
 import LogFormat
+import NIOCore
 import Raft
 
 /// Changes the roles of the members: learners that have caught up become voters, and the votes follow the primary's region.

@@ -150,7 +150,8 @@ extension FailoverDecision.Change {
     fileprivate var stepName: String {
         switch self {
         case .beginSwitchover: "\(PrimaryStep.Step.leaving)"
-        case .abortSwitchover, .endMove, .promote: "\(PrimaryStep.Step.open)"
+        case .endMove: "stayed"
+        case .abortSwitchover, .promote: "\(PrimaryStep.Step.open)"
         case .endMaintenance, .resumeMaintenance: "maintenance"
         case .unbar: "trusted"
         case .events: "events"

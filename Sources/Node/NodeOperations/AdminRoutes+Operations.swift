@@ -25,6 +25,7 @@ extension AdminRoutes {
         let servers = ServersAPI(
             sealer: sealer, committed: committed, upstream: upstream, failover: failover, observer: observer, proposer: proposer,
             log: logAPI, logger: logger)
+        let primaryChanges = FailoverAPI(consensus: consensus, failover: failover, observer: observer, proposer: proposer)
         return AdminRoutes(
             leader: ChangeForwarder(identity: identity, consensus: consensus, peers: peers, observer: observer),
             status: status,
@@ -35,7 +36,7 @@ extension AdminRoutes {
             servers: servers,
             errant: ErrantAPI(committed: committed, failover: failover, observer: observer, proposer: proposer, logger: logger),
             balancers: BalancersAPI(consensus: consensus, failover: failover, observer: observer),
-            failover: FailoverAPI(consensus: consensus, failover: failover, observer: observer, proposer: proposer),
+            failover: primaryChanges,
             retention: RetentionAPI(committed: committed, observer: observer, proposer: proposer, purger: purger),
             consumers: ConsumersAPI(committed: committed, observer: observer, proposer: proposer),
             users: UsersAPI(
@@ -55,6 +56,6 @@ extension AdminRoutes {
             regions: RegionsAPI(
                 consensus: consensus, proposer: proposer,
                 recovery: RegionRecovery(
-                    consensus: consensus, failover: failover, mysql: mysql, observer: observer, proposer: proposer, process: process)))
+                    consensus: consensus, failover: failover, mysql: mysql, observer: observer, claims: primaryChanges, process: process)))
     }
 }

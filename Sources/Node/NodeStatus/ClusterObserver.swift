@@ -103,7 +103,7 @@ package struct ClusterObserver: Sendable {
             own: report(), membership: state.membership, featureLevel: state.settings.featureLevel,
             leader: role.isLeader ? identity.name : role.leaderName, received: reports.all, refusals: peers.refusals, now: .now(),
             unreached: Set(peers.unreached.filter { .now() - $0.since > ClusterReports.reportTimeout }.map(\.id)),
-            regions: state.settings.failover.regions)
+            regions: state.settings.failover.regions, primaryRegion: state.settings.failover.primaryRegion)
     }
 
     /// The registered servers as this node sees them.
@@ -176,7 +176,7 @@ package struct ClusterObserver: Sendable {
         let servers = serverOverview(view)
         let alerts = view.alerts(at: servers.primaryState) + (archiveOverview(view)?.alerts ?? []) + servers.alerts
         return alerts + drillOverview(view).alerts + proxies.alerts() + view.retentionAlerts(committed.snapshot.state.settings)
-            + (view.regions.isEmpty ? [] : view.regionAlerts(proxies: proxies.established()))
+            + (view.regions.isEmpty ? [] : view.regionAlerts(primary: servers.settings.openPrimary?.name, proxies: proxies.established()))
     }
 
     // MARK: - This node's report
@@ -315,7 +315,9 @@ package struct ClusterObserver: Sendable {
                     hint: "Check that this node can reach the upstream and log in. "
                         + "Until then, clients that query this node for table definitions wait or fail."))
         }
-        let isOnlyVoter = state.membership.voters.allSatisfy { memberID($0) == memberID(identity) }
+        let isOnlyVoter =
+            (state.membership.voters + state.settings.failover.regions.standby(in: state.membership))
+            .allSatisfy { memberID($0) == memberID(identity) }
         let hasArchive = state.settings.archive != nil
         alerts += repairStatus().damaged.map { AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter, hasArchive: hasArchive) }
         guard isLeader else { return alerts }

@@ -41,7 +41,7 @@ struct FailoverProgress {
         let primary = answer.primary
         if primary.epoch > epoch, primary.step == .open, let name = primary.server { return .done(name, epoch: primary.epoch) }
         if let target = answer.moveTo {
-            (hasBegun, hasMoved, waitedFor) = (true, true, "the votes to move to the region of \(target)")
+            (hasBegun, hasMoved, waitedFor) = (true, true, "the move to the region of \(target)")
             return .waiting(for: reason)
         }
         if primary.epoch <= epoch, primary.step == .open {

@@ -16,15 +16,16 @@ struct LostRegion {
     /// Nil if the region has a quorum already.
     let plan: RecoveryPlan?
 
-    /// Asks all nodes. This changes nothing.
+    /// Asks all nodes, and changes nothing. Afterwards, the client asks only the chosen node.
     init(promoting server: String, force: Bool, _ client: AdminClient) async throws(ToolError) {
         self.client = client
         request = RecoveryRequest(to: server)
         request.force = force ? true : nil
         let results = await Self.askAll(request, client)
         let found = results.compactMap { try? $0.get() }
-        func rank(_ answer: RecoveryAnswer) -> (Int, UInt64) {
-            ([.withoutQuorum, .voting, .recovered].firstIndex(of: answer.stage) ?? 0, answer.index)
+        // Two operators must choose the same node, also if the logs are equal.
+        func rank(_ answer: RecoveryAnswer) -> (Int, UInt64, String) {
+            ([.withoutQuorum, .voting, .recovered].firstIndex(of: answer.stage) ?? 0, answer.index, answer.node)
         }
         guard let node = found.filter({ $0.answer.stage != .otherRegion }).max(by: { rank($0.answer) < rank($1.answer) }) else {
             throw Self.failure(among: results, toReachRegionOf: server)
@@ -32,8 +33,11 @@ struct LostRegion {
         var plan = node.answer.plan
         // This host may reach nodes that the chosen one does not.
         let others = found.filter { $0.answer.stage == .otherRegion }.map(\.answer.node)
-        if !others.isEmpty, plan?.signsOfLife.isEmpty == true { plan?.signsOfLife = ["this host reaches \(Wording.list(others))"] }
-        (self.node, self.plan) = (node, plan)
+        if !others.isEmpty, plan?.signsOfLife.isEmpty == true {
+            plan?.signsOfLife = ["this host reaches \(Wording.list(others)) in the other region"]
+        }
+        (self.node, self.plan, request.accepts) = (node, plan, plan?.warnings)
+        client.use([node.endpoint])
         request.withoutArchive = plan?.archiveProblem == nil ? nil : true
     }
 
@@ -68,15 +72,14 @@ struct LostRegion {
     // MARK: - The question
 
     /// The error if the plan needs `--force`, and the command lacks it.
-    var refusal: ToolError? {
-        guard let plan, !plan.signsOfLife.isEmpty, request.force != true else { return nil }
-        let (message, hint) = RecoveryPlan.refusal(ofLost: plan.lostRegion, signs: plan.signsOfLife)
+    func refusal(of plan: RecoveryPlan) -> ToolError? {
+        guard !plan.signsOfLife.isEmpty, request.force != true else { return nil }
+        let (message, hint) = plan.refusal(isRecovered: node.answer.stage == .recovered)
         return ToolError(.failure, message, hint: hint, apiCode: .regionRuns)
     }
 
     /// What the region has.
-    var text: String {
-        guard let plan else { return "the region of \(request.to) has a quorum, so it needs no recovery\n" }
+    func text(of plan: RecoveryPlan) -> String {
         var table = Table(["continues", "region \(plan.region), with node \(node.answer.node) and server \(request.to)"])
         table.add(["newest commit", plan.lastCommit ?? Wording.absent])
         table.add(["last contact", plan.silentSeconds.map { "\(Wording.age($0)) ago" } ?? "none since the node's start"])
@@ -87,70 +90,71 @@ struct LostRegion {
             table.add(["discarded", "\(Wording.briefSet(plan.abandonedGTIDSet)) (\(place))"])
         }
         let warnings =
-            plan.signsOfLife.map { "region \(plan.lostRegion) may still be running: \($0)" } + plan.warnings
+            plan.signsOfLife.map { "the cluster may still be running: \($0)" } + plan.warnings
             + [plan.archiveProblem].compactMap(\.self)
         return table.text + warnings.map { "warning: \($0)".onOneLine + "\n" }.joined()
     }
 
-    /// What the operator agrees to; nil if nothing is given up.
-    var change: String? {
-        plan.map { plan in
-            "Gives up region \(plan.lostRegion), and makes \(request.to) the primary. All later commits that \(plan.lostRegion) has "
-                + "confirmed are lost to the application"
-        }
-    }
-
     // MARK: - The steps
 
-    /// Returns once the region has the votes. From then on, the client asks only the chosen node.
-    func recover(until deadline: ContinuousClock.Instant, report: (String) -> Void) async throws(ToolError) {
-        client.use([node.endpoint])
-        var (stage, last): (RecoveryAnswer.Stage, ToolError?) = (node.answer.stage, nil)
-        if stage == .withoutQuorum { report("\(node.answer.node) restarts as the only member of a new cluster") }
-        while stage != .voting {
-            do throws(ToolError) { (stage, last) = (try await client.call(API.recover, request).stage, nil) } catch {
-                guard error.isTemporary || error.has(.notReady, .changeInProgress) else { throw error }
+    /// Takes the node through its steps.
+    ///
+    /// - Returns: true once the region has the votes; false if continuing would give up more than the plan has shown.
+    func recover(until deadline: ContinuousClock.Instant, report: (String) -> Void) async throws(ToolError) -> Bool {
+        if node.answer.stage == .withoutQuorum { report("\(node.answer.node) restarts as the only member of a new cluster") }
+        var last: ToolError?
+        repeat {
+            do throws(ToolError) {
+                if try await client.call(API.recover, request).stage == .voting { return true }
+                last = nil
+            } catch {
+                if error.has(.changeInProgress), .now < deadline { return false }
+                guard error.isTemporary || error.has(.notReady) else { throw error }
                 last = error
             }
-            guard stage != .voting else { return }
-            guard .now < deadline, await Deadline.pause(for: .milliseconds(150)) else {
-                throw ToolError(
-                    .timedOut, "\(node.answer.node) has not recovered yet" + (last.map { ": \($0.message)" } ?? ""),
-                    hint: "run the command again; it continues")
-            }
-        }
+        } while await Deadline.pause(for: .milliseconds(150)) && .now < deadline
+        throw ToolError(
+            .timedOut, "\(node.answer.node) has not recovered yet" + (last.map { ": \($0.message)" } ?? ""),
+            hint: "run the command again; it continues")
     }
 }
 
 extension FailoverCommand.Now {
     /// Lets the region of a server continue alone, and waits until that server accepts writes.
     func continueRegion(of server: String, _ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-        let region = try await LostRegion(promoting: server, force: force, client)
         var dialogue = connection.dialogue
         dialogue.isConfirmed = options.yes
-        if options.dryRun {
-            try print(result: ["plan": region.plan]) { region.text }
-            if let refusal = region.refusal { throw refusal }
-            return .success
+        let timeout = options.timeout?.duration ?? .seconds(60)
+        var begin: ContinuousClock.Instant?
+        while true {
+            let region = try await LostRegion(promoting: server, force: force, client)
+            guard let plan = region.plan else { return try await promoteWithQuorum(client) }
+            let text = region.text(of: plan)
+            if options.dryRun { try print(result: plan) { text } } else { dialogue.show(text: text) }
+            if let refusal = region.refusal(of: plan) { throw refusal }
+            guard !options.dryRun else { return .success }
+            _ = try dialogue.allows(
+                "Gives up region \(plan.lostRegion), and makes \(server) the primary. The application loses all later commits of that region"
+            )
+            if begin == nil || dialogue.asks { begin = .now }
+            if try await region.recover(until: (begin ?? .now) + timeout, report: reportProgress) { break }
         }
-        if let change = region.change {
-            dialogue.show(text: region.text)
-            if let refusal = region.refusal { throw refusal }
-            _ = try dialogue.allows(change)
-        }
-        let begin = ContinuousClock.now
-        let deadline = begin + (options.timeout?.duration ?? .seconds(60))
-        try await region.recover(until: deadline, report: reportProgress)
+        let deadline = (begin ?? .now) + timeout
         let primary = try await settledPrimary(client, until: deadline)
-        // The region had its quorum, or the newest server has not handed over by itself.
-        guard primary.server == server else {
-            var ordinary = self
-            ordinary.force = false
-            return try await ordinary.changePrimary(client)
-        }
+        // The newest server has not handed over by itself.
+        guard primary.server == server else { return try await promoteWithQuorum(client) }
         try await FailoverProgress.waitForWrites(to: server, client, until: deadline, report: reportProgress)
-        try printResult(server: server, epoch: primary.epoch, isChange: region.plan != nil, since: begin)
+        try printResult(server: server, epoch: primary.epoch, isChange: true, since: begin ?? .now)
+        warn("all commits depend on one node until others have joined; kingbus-ctl status shows them")
         return .success
+    }
+
+    /// An ordinary change of the primary. `--force` was given for the region, so it must not cost the commits of a primary that responds.
+    private func promoteWithQuorum(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+        let servers = try await client.call(API.servers)
+        var ordinary = self
+        ordinary.force = force && servers.servers.first { $0.name == servers.primary.server }?.reachedBy.isEmpty != false
+        return try await ordinary.changePrimary(client)
     }
 
     /// Waits until no change of the primary is under way.

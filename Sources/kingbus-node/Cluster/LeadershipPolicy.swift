@@ -57,12 +57,13 @@ final class LeadershipPolicy: Sendable {
         }
     }
 
-    /// Lets the votes go to the other region, which ends this node's leadership. Unless a switchover waits for that, the running tasks
-    /// end first: one of them may be making the new primary writable.
+    /// Lets the votes go to the other region, if its nodes could lead: nothing would bring the votes back from a node that cannot. Unless a
+    /// switchover waits, the running tasks end first, because one of them may be making the new primary writable. Call this on the loop.
     func prepareLossOfVote(_ proceed: @escaping @Sendable () -> Void) {
-        guard consensus.committed.snapshot.state.settings.failover.regions.move != nil || !failover.isBusy, !upstream.status.isWaking else {
-            return
-        }
+        let (settings, members) = (consensus.latestState.settings.failover, consensus.latestState.membership)
+        guard settings.regions.move != nil || !failover.isBusy, !upstream.status.isWaking, let region = settings.regionToVote(in: members),
+            observer.clusterView().reasonNotToMoveVotes(to: region, for: settings.regions.move?.server ?? settings.primary?.server) == nil
+        else { return }
         upstream.prepareTransfer(proceed)
     }
 

@@ -86,12 +86,10 @@ final class MembershipMonitor: Sendable {
     /// Disconnects replicas that have everything if there has been no leader for some time. This node may be cut off from a majority that has
     /// new transactions. The replicas reconnect at once, and are refused until they try the next of their sources. A removed node does not wait
     /// for a leader.
-    ///
-    /// A node of the standby region keeps its readers: it has no quorum whenever the link is down, and they have no better node then.
-    func disconnectReplicasIfIsolated() {
+    func disconnectReplicasIfIsolated(_ view: ClusterView) {
         if consensus.hasLeader { leaderSeen.withLock { $0 = .now() } }
         let isRemoved = isRemoved
-        let sendsAway = isRemoved || isIsolated && !consensus.committed.snapshot.state.isStandby(identity.name)
+        let sendsAway = isRemoved || isIsolated && !view.keepsReadersWithoutLeader
         mysql.setIsolated(sendsAway)
         if sendsAway { mysql.registry.closeWaitingDumps(after: isRemoved ? .zero : maxSilence) }
     }

@@ -4,6 +4,7 @@ import Glibc
 import LogFormat
 import LogStore
 import Logging
+import NIOCore
 import NIOPosix
 import NodeConsensus
 import NodeOperations
@@ -13,7 +14,7 @@ import NodeOperations
 /// The running parts cannot change their log's identity, so the process restarts, and recovers before it opens the log for them. The order
 /// is in the environment of that one start. After a crash, the node therefore does not leave its cluster unless it is asked again.
 actor RegionRestart: RecoveringProcess {
-    private static let variable: String = "KINGBUS_REGION_LOST"
+    private static let variable: String = "_KINGBUS_REGION_LOST"
     private enum Order: String { case withArchive = "with-archive", withoutArchive = "without-archive" }
 
     /// The time for the response to leave.

@@ -434,8 +434,8 @@ final class Node: Sendable {
             consensus.recordMembers()
         }
         membership.checkMembership()
-        membership.disconnectReplicasIfIsolated()
         let view = observer.clusterView()
+        membership.disconnectReplicasIfIsolated(view)
         secretRotation.keepSecret(view)
         EncryptionPolicy(consensus: consensus, observer: observer).follow(view)
         mysql.endRevokedConnections(requiringTLS: committed.snapshot.state.settings.tls.isRequired)
@@ -508,7 +508,8 @@ final class Node: Sendable {
 
     /// Transfers leadership if this node is the leader and not alone. Then the followers do not have to wait for an election timeout.
     private func handOver() async {
-        guard consensus.currentRole.isLeader, committed.snapshot.state.membership.members.count > 1 else { return }
+        let state = committed.snapshot.state
+        guard consensus.currentRole.isLeader, state.membership.members.count(where: { !state.isStandby($0.name) }) > 1 else { return }
         upstream.prepareTransfer { [consensus] in consensus.handOver() }
         let deadline = NIODeadline.now() + Self.handOverDeadline
         while consensus.currentRole.isLeader || upstream.status.isWaking, NIODeadline.now() < deadline {

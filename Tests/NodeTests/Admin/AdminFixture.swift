@@ -237,7 +237,7 @@ final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBacke
         AdminRoutes(
             leader: self, status: self, log: self, members: self, upstream: self, servers: self, errant: self, balancers: self,
             failover: self, retention: self, consumers: self, users: self, archive: self, drill: self, controls: self, metrics: self,
-            probes: self, cluster: self, handover: self, routing: self, access: self, rows: self)
+            probes: self, cluster: self, handover: self, routing: self, access: self, rows: self, regions: self)
     }
 
     func server(listen: HostPort = HostPort(host: "127.0.0.1", port: 0), tokens: AdminTokens = AdminTokens()) -> AdminServer {

@@ -42,7 +42,7 @@ import Testing
                     "post /v1/passwords/replicas", "post /v1/bypass", "delete /v1/bypass", "get /v1/routing", "put /v1/routing/account",
                     "delete /v1/maintenance", "get /v1/history", "get /v1/drill", "put /v1/drill", "delete /v1/drill",
                     "delete /v1/drill/{name}", "put /v1/holds", "delete /v1/holds/{name}", "get /v1/cluster",
-                    "get /v1/rows", "put /v1/rows", "post /v1/rows/pass",
+                    "get /v1/rows", "put /v1/rows", "post /v1/rows/pass", "put /v1/regions", "post /v1/recovery",
                     "put /v1/cluster", "put /v1/upstream/acknowledge", "post /v1/servers/{name}/prepare", "post /v1/servers/{name}/leave",
                 ].sorted())
         for operation in operations {
@@ -91,6 +91,9 @@ import Testing
         let types = schema["type"] as? [String] ?? [schema["type"] as? String ?? ""]
         switch value {
         case let members as Object:
+            if let each = schema["additionalProperties"] as? Object {
+                return members.flatMap { key, value in mismatch(value, each, schemas: schemas, at: "\(path).\(key)") }
+            }
             guard let properties = schema["properties"] as? [String: Object] else { return ["\(path): no object"] }
             guard Set(members.keys) == Set(properties.keys) else { return ["\(path): \(members.keys) for \(properties.keys)"] }
             return members.flatMap { key, value in mismatch(value, properties[key] ?? [:], schemas: schemas, at: "\(path).\(key)") }

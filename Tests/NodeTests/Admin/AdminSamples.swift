@@ -30,7 +30,7 @@ enum AdminSamples {
         (answer.servers[0].isSuspect, answer.servers[0].isChosen) = (true, true)
         answer.servers[0].rowFindings = ["shop.orders: 3 rows are missing"]
         answer.servers[0].issuer = "any:AQID"
-        answer.servers[0].problemCodes = ["advice"]
+        (answer.servers[0].problemCodes, answer.moveTo) = (["advice"], "db3")
         (answer.servers[0].rows, answer.compareRows) = (ServerRows(state: .equal), RowSettings(RowRecord.Policy()))
         return answer
     }()
@@ -145,6 +145,7 @@ enum AdminSamples {
         answer.proxies = [ProxyStatus(name: "app1:6446", epoch: 4, silentSeconds: 1, following: true)]
         answer.encryption = EncryptionAnswer(EncryptionSettings(), remainingBytes: 4096)
         answer.tls = TLSAnswer(TLSSettings(), sharedCertificate: true)
+        answer.regions = RegionsAnswer(RegionSamples.regions, voting: "east", lossSeconds: 0.1)
         answer.tls?.optional = true
         answer.tls?.users = ["cdc"]
         var triage = Triage()

@@ -56,6 +56,13 @@ import Testing
         #expect(leader.pass(append(9...9), .nothing).count == 1)
     }
 
+    @Test func `a member of the standby region gets one message in a pause, even if nothing is committed`() {
+        var leader = Leader()
+        for next in [append(5...5), message(.commit(commitIndex: 4)), append(6...7)] { #expect(leader.pass(next, .fewMessages).isEmpty) }
+        #expect(leader.pacer.needsPause && !leader.pacer.needsCheck(commitIndex: 4))
+        #expect(leader.endPause() == [append(5...7, commit: 4).message.body] && !leader.pacer.needsPause)
+    }
+
     @Test func `a member of the quorum gets entries at once, and a commit with the next entry or after the pause`() {
         var leader = Leader()
         #expect(leader.pass(message(.commit(commitIndex: 4)), .entries).isEmpty && leader.pacer.needsPause)

@@ -54,7 +54,7 @@ extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, Failove
 
     func reasonNotToWrite(to name: String) -> String? { name == "db1" ? nil : "it is not the primary" }
 
-    func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? { maxLag ?? 5 < 5 ? "it is 5 s behind" : nil }
+    func reasonNotToRead(from name: String, maxLag: UInt64?, in region: String?) -> String? { maxLag ?? 5 < 5 ? "it is 5 s behind" : nil }
 
     func primaryAnswer(after epoch: UInt64?) -> PrimaryAnswer {
         var answer = AdminSamples.primary
@@ -69,6 +69,7 @@ extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, Failove
         (answer.generation, answer.replaced, answer.recovering, answer.password) = ("1-1.", false, false, "p")
         answer.servers = [RoutedServer(name: "db1", address: "db1:3306", serverUUID: "u1")]
         answer.servers?[0].issuer = "any:AQID"
+        (answer.standbyRegion, answer.standbyReplicas) = ("west", [])
         return answer
     }
 

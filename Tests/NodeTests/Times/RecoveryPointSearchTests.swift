@@ -104,6 +104,17 @@ final class OpenedLog {
         opened.expect(try opened.locate(.end), isBefore: opened.sample.transactions.count)
     }
 
+    @Test func `the first commit after an entry is that of the first transaction which a log up to there lacks`() throws {
+        let opened = try OpenedLog(seed: 2)
+        let search = RecoveryPointSearch(opened.log.catalog, opened.committed.snapshot, opened.indexes)
+        let all = opened.sample.transactions
+        #expect(try search.time(ofFirstAfterEntry: 0) == all.first?.time)
+        #expect(try search.time(ofFirstAfterEntry: opened.committed.snapshot.state.index) == nil)
+        for start in opened.log.catalog.segments().map(\.startState) {
+            #expect(try search.time(ofFirstAfterEntry: start.index) == all.first { !start.executed.contains($0.gtid) }?.time)
+        }
+    }
+
     @Test func `a summary names statements and tables, also of a compressed transaction`() throws {
         let opened = try OpenedLog(seed: 2)
         let summaries = Set(try opened.sample.transactions.compactMap { try opened.locate(.gtid($0.gtid)).transaction?.summary })

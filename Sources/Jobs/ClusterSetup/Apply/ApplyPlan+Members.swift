@@ -71,8 +71,10 @@ extension ApplyPlan {
         var others = others[...]
         let client = client
         // Files of release 0.6.0 may name only some members, and are applied with --prune.
-        let remaining = status.members.count + additions.count { $0.rejoin != true } - others.count
-        if prunes, remaining < min(status.members.count, 3) {
+        func countVoting(_ names: [String]) -> Int { names.count { !status.isStandby($0) } }
+        let present = countVoting(status.members.map(\.name))
+        let remaining = present + additions.count { $0.rejoin != true } - countVoting(others.map(\.name))
+        if prunes, remaining < min(present, 3) {
             warnings.append(
                 "the file lists only \(remaining) of the nodes, so none is removed; "
                     + "to shrink the cluster, use kingbus-ctl members remove")
@@ -100,7 +102,7 @@ extension ApplyPlan {
                 let temporary: [APIErrorCode] =
                     (addition.rejoin == true ? [.nameTaken] : []) + (former.contains(addition.name) ? AdminClient.restartCodes : [])
                 try await client.requestWithRetries(API.addMember, addition, alsoAfter: temporary)
-                try await client.waitUntilCaughtUp(addition.name, report: report)
+                try await client.waitForMember(addition.name, report: report)
             }
             if addition.rejoin != true { planNextRemoval(in: &self) }
         }
@@ -123,7 +125,7 @@ extension AdminClient {
     /// Waits until a member votes, or has the log if it is in the standby region.
     ///
     /// - Throws: if the member gets nothing for a minute.
-    fileprivate func waitUntilCaughtUp(_ name: String, report: (String) -> Void) async throws(ToolError) {
+    fileprivate func waitForMember(_ name: String, report: (String) -> Void) async throws(ToolError) {
         var deadline = Deadline(after: .seconds(60), pollingEvery: .milliseconds(200))
         var (last, reportAt): (UInt64?, ContinuousClock.Instant) = (nil, Deadline.now + .seconds(5))
         var earlierEnd: UInt64?

@@ -43,8 +43,8 @@ extension ApplyPlan {
         let missing = Set(names.filter { regions.region(of: $0) == nil })
         guard !regions.isEmpty, !missing.isEmpty else { return }
         throw ToolError(
-            .usage, "\(file.path): no region has \(Wording.list(missing))",
-            hint: "list each node and each server under regions; the regions are now \(regions.summary)")
+            .usage, "\(file.path): not listed under regions: \(Wording.list(missing))",
+            hint: "each node and each server must be in one region")
     }
 
     private func send(_ regions: Regions) -> () async throws(ToolError) -> Void {

@@ -40,7 +40,9 @@ struct RemainingNode: Sendable {
 
     /// Whether the log ends with entries that a recovery must not keep; see ``LogState/recoveryDropsTail(of:)``.
     var hasUnsafeTail: Bool {
-        recovered.commitIndex < state.index && recovered.committedState?.recoveryDropsTail(of: name) == true && !hasLeftCluster
+        guard recovered.commitIndex < state.index, recovered.committedState != nil, !hasLeftCluster else { return false }
+        // While the votes move, only one of the two states may show the node as a learner.
+        return [committed, state].contains { $0.recoveryDropsTail(of: name) }
     }
 
     /// An interrupted recovery may have made the node the only member, without recording that this is committed.

@@ -277,10 +277,9 @@ struct ClusterKnowledge: Sendable {
     private var replicas: [[Destination]] {
         func fits(_ replica: ReadableReplica) -> Bool { replica.lagSeconds <= rules.maxLagSeconds }
         let fitting = observations.values.flatMap(\.answer.replicas).filter(fits)
-        // Readers go to the standby region only if the proxy's zone is that region, or the zone of a replica there.
-        let standby = observations.values.map(\.answer).flatMap { answer in
-            (answer.standbyReplicas ?? []).filter { fits($0) && [answer.standbyRegion, $0.zone].contains(rules.zone) }
-        }
+        // Readers go to the standby region only if `--zone` names it.
+        let standby = observations.values.flatMap { $0.answer.standbyRegion == rules.zone ? $0.answer.standbyReplicas ?? [] : [] }.filter(
+            fits)
         let groups = [fitting.filter { $0.zone == rules.zone } + standby, fitting.filter { $0.zone != rules.zone }]
         return (rules.zone == nil ? [fitting] : groups).filter { !$0.isEmpty }.map { group in
             Set(group.map { Destination(name: $0.name, address: $0.address) }).sorted { ($0.name, $0.address) < ($1.name, $1.address) }

@@ -183,7 +183,7 @@ function logSection({ regions, members, node, executed_gtid_set: executed, purge
   }
   if (regions) {
     const { voting, standby, loss_seconds: loss } = regions;
-    rows.push(["Regions", !voting ? "the votes are moving"
+    rows.push(["Regions", !voting ? "nodes of both regions vote"
       : joined(`${voting} votes`, `${standby} is the standby`, loss != null && `a loss of ${voting} would cost ${time(loss)}`)]);
   }
   rows.push(["Position", `entry ${count(index)}, term ${count(term)}${generation ? `, generation ${generation}` : ""}`],

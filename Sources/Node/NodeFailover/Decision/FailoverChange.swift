@@ -99,7 +99,10 @@ extension FailoverDecision.Change {
         case .claim(let name, let keeps, let log, let unregistered):
             return settings.claim(for: name, keepsPrimary: keeps, log: log, unregistered: unregistered, at: now)
         case .signOfLife(let clause): settings.failover.recovery?.signOfLife = clause
-        case .inherit(let log, let isWritable): return settings.inherit(log, isPrimaryWritable: isWritable)
+        case .inherit(let log, let isWritable):
+            // The time of a move begins only now.
+            settings.failover.regions.move = settings.failover.regions.move.map { Regions.Move(to: $0.server, at: now) }
+            return settings.inherit(log, isPrimaryWritable: isWritable)
         case .compared(let name, let rejoins):
             return settings.recordComparison(of: name) && (!rejoins || settings.setStanding(.fenced, of: name))
         case .abandon(let transactions, let emptied, let hold):

@@ -24,14 +24,14 @@ extension FailoverDecision {
 
     /// The servers that an automatic failover could promote, the best one first.
     package var automaticCandidates: [String] {
-        candidates(besides: primaryName).filter { view.settings[$0].flatMap(zoneToStayIn) == nil }
+        candidates(besides: primaryName).filter { view.settings[$0].flatMap(reasonInPlace) == nil }
     }
 
     /// The zone of the primary, or of the former primary during a change; empty if it has none.
     var primaryZone: String { (view.settings.openPrimary ?? view.settings.primary.flatMap { view.settings[$0.former] })?.zone ?? "" }
 
     /// Why its region or `--no-cross-zones` keeps an automatic failover from choosing a server, as a clause; nil if they do not.
-    package func zoneToStayIn(_ server: RegisteredServer) -> String? {
+    package func reasonInPlace(of server: RegisteredServer) -> String? {
         if let reason = reasonInRegion(of: server) { return reason }
         guard !view.settings.policy.crossesZones, !primaryZone.isEmpty, server.zone != primaryZone else { return nil }
         return "it is not in zone \(primaryZone), so it can only be promoted manually"
@@ -78,7 +78,7 @@ extension FailoverDecision {
         if server.standing != .member, facts.actsAsPrimary { return "it is a former primary and has not rejoined as a replica yet" }
         // The zone limits only an automatic failover that is under way, and not a server that an operator has named.
         let isAutomatic = view.settings.openPrimary == nil && view.settings.primary?.cause.isAutomatic == true
-        if isAutomatic, !isNamed, server.name != namedTarget, let reason = zoneToStayIn(server) { return reason }
+        if isAutomatic, !isNamed, server.name != namedTarget, let reason = reasonInPlace(of: server) { return reason }
         // A switchover reverts rather than promote a server whose rows differ.
         if mayRevert, !isNamed, server.name != namedTarget, server.name != view.settings.primary?.former,
             let reason = reasonInRows(of: server)

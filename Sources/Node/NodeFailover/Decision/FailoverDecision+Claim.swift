@@ -91,7 +91,7 @@ extension FailoverDecision {
     package func consequencesOfClaim(for name: String) -> [String] {
         guard let server = view.settings[name] else { return [] }
         var clauses: [String] = []
-        if !view.signsOfLife.isEmpty || view.settings.recovery?.signOfLife != "" {
+        if !view.signsOfLife.isEmpty || view.settings.recovery?.signOfLife ?? "" != "" {
             clauses.append("it stops the cluster from before the recovery, which was seen running")
         }
         if let sign = unknownPrimary(besides: server) {

@@ -47,7 +47,7 @@ extension FailoverDecision {
 
     /// The servers that could replace the primary automatically.
     private var replacements: [RegisteredServer] {
-        view.settings.servers.filter { view[$0.name].state != .primary && zoneToStayIn($0) == nil && reasonNotToChoose($0) == nil }
+        view.settings.servers.filter { view[$0.name].state != .primary && reasonInPlace(of: $0) == nil && reasonNotToChoose($0) == nil }
     }
 
     /// The shortest catch-up time of the ``replacements`` that a failover prefers, in seconds; nil if none is known.

@@ -28,24 +28,25 @@ extension FailoverDecision {
     /// The step that ends a move, with a switchover or without one; nil while it has to wait. The other rules go on meanwhile, so a primary
     /// that fails is replaced.
     var continueMove: Action? {
-        guard let move = view.settings.regions.move, let primary = view.settings.primary, primary.step == .open else { return nil }
+        guard let move = view.settings.regions.move, let primary = view.settings.primary, primary.step == .open,
+            // After a recovery, the log must first read the old primary's transactions, which may be many.
+            !view.settings.isInheriting
+        else { return nil }
         guard let server = view.settings[move.server], server.name != primary.server else {
             return .change(.endMove(reason: "the servers have changed"))
         }
         let hasVotes = !isFarFromVotes(server.name)
         let obstacle = hasVotes ? obstacleToMove(from: primary.server, to: server) : "the nodes of its region did not catch up"
         guard let obstacle else { return view.now < move.until ? .change(.beginSwitchover) : .change(.endMove(reason: "it timed out")) }
-        // After a recovery, the log must first read the old primary's transactions, which may be many.
-        let isOverdue = hasVotes && view.stepAge >= Self.moveTimeout && !view.settings.isInheriting
+        let age = Double(view.now + Regions.Move.seconds) - Double(move.until)
+        let isOverdue = hasVotes && min(view.stepAge, age) >= Self.moveTimeout
         return isOverdue || view.now >= move.until ? .change(.endMove(reason: obstacle)) : nil
     }
 
     private func obstacleToMove(from primary: String, to server: RegisteredServer) -> String? {
-        guard observed(primary) != nil, view.isReadingBinlog, !view.settings.isInheriting else {
-            return "the leader could not replicate from \(primary)"
-        }
+        guard observed(primary) != nil, view.isReadingBinlog else { return "the leader could not replicate from \(primary)" }
         guard view.bypasses.isEmpty else { return "a bypass started" }
-        let lag = isNear(server.name) ? nil : "it is more than \(Self.nearSeconds) s behind"
+        let lag = isNear(server.name) && !mustCatchUp(server.name) ? nil : "it did not catch up"
         return (reasonNotToSwitch(to: server) ?? lag).map { "\(server.name) could not be promoted: \($0)" }
     }
 }

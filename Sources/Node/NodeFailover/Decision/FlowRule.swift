@@ -45,7 +45,7 @@ struct FlowRule {
         limit = nil
         closelyPolled = []
         // Keep throttling after the switchover has begun. Its hook `before-change` may take seconds, in which the backlog would grow again.
-        let leaving = view.settings.primary.flatMap { $0.step == .leaving ? $0.target : nil }
+        let leaving = view.settings.primary.flatMap { $0.step == .leaving ? $0.target : view.settings.regions.move?.server }
         guard decision.canThrottle, let primary = view.settings.openPrimary?.name,
             let targetLag = view.settings.policy.targetLagSeconds.map({ Double($0) })
         else {

@@ -48,6 +48,12 @@ package struct HealthCheck: Sendable {
             ?? maxLag.flatMap { reasonInLag(latest, maxLag: $0) }
     }
 
+    /// Why the readers of a region must not use a server of the other one. Nil stands for the primary's region.
+    package func reason(for name: String, outside region: String?) -> String? {
+        guard let own = settings.regions.region(of: name), let wanted = region ?? settings.primaryRegion, own != wanted else { return nil }
+        return "it is in region \(own), not in \(wanted)"
+    }
+
     private func reasonInReplication(_ response: ServerMonitor.Response) -> String? {
         let facts = response.facts
         guard !facts.isOffline else { return "it has offline_mode=ON" }

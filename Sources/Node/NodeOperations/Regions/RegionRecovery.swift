@@ -2,6 +2,8 @@ import ClusterAPI
 import Common
 import HTTPTypes
 import LogFormat
+import MySQLClient
+import NIOCore
 import NodeAdmin
 import NodeBase
 import NodeConsensus
@@ -14,7 +16,7 @@ package protocol RecoveringProcess: Sendable {
     /// Why this process could not recover at its start; nil if it has not tried, or has succeeded.
     var failure: String? { get }
 
-    /// Adds what the data directory and the archive have to a plan. This changes nothing, and may take some seconds.
+    /// Reads the data directory and the archive. This changes nothing, and may take some seconds.
     func survey() async -> RecoverySurvey
 
     /// Restarts in a moment, as the only member of a new cluster.
@@ -49,18 +51,20 @@ actor RegionRecovery {
     private let failover: Failover
     private let mysql: MySQLService
     private let observer: ClusterObserver
-    private let proposer: SettingsProposer
+    private let claims: FailoverAPI
     private let process: any RecoveringProcess
     private var isSurveying: Bool = false
     private var finished: (survey: RecoverySurvey, at: ContinuousClock.Instant)?
     private var isFailureReported: Bool = false
+    /// Whether each server has had its time to respond to this process.
+    private var hasPolledAll: Bool = false
 
     init(
-        consensus: Consensus, failover: Failover, mysql: MySQLService, observer: ClusterObserver, proposer: SettingsProposer,
+        consensus: Consensus, failover: Failover, mysql: MySQLService, observer: ClusterObserver, claims: FailoverAPI,
         process: any RecoveringProcess
     ) {
         (self.consensus, self.failover, self.mysql) = (consensus, failover, mysql)
-        (self.observer, self.proposer, self.process) = (observer, proposer, process)
+        (self.observer, self.claims, self.process) = (observer, claims, process)
     }
 
     private var state: LogState { consensus.committed.snapshot.state }
@@ -93,11 +97,11 @@ actor RegionRecovery {
         }
         guard request.dryRun != true else {
             guard let survey = isRecovered ? RecoverySurvey() : await awaitSurvey() else { return answer(.planning) }
-            await add(survey, to: &plan)
+            await add(survey, to: &plan, for: server)
             return answer(isRecovered ? .recovered : .withoutQuorum, plan)
         }
-        guard request.force == true || plan.signsOfLife.isEmpty else { throw .regionRuns(lost, signs: plan.signsOfLife) }
-        guard !isRecovered else { return answer(try await claim(for: server) ? .voting : .recovered) }
+        guard request.force == true || plan.signsOfLife.isEmpty else { throw .regionRuns(plan, isRecovered: isRecovered) }
+        guard !isRecovered else { return answer(try await claim(for: server, accepting: request.accepts ?? []) ? .voting : .recovered) }
         if let failure = process.failure, !exchange(&isFailureReported, with: true) {
             throw AdminError(.conflict, code: .nodeRefused, message: "\(observer.name) could not recover: \(failure)", hint: "Try again.")
         }
@@ -113,7 +117,9 @@ actor RegionRecovery {
     private func watch(for plan: inout RecoveryPlan, before server: RegisteredServer, isRecovered: Bool) async throws(AdminError) {
         let (begin, before, lost) = (ContinuousClock.now, failover.view(), plan.lostRegion)
         // A node that has just restarted has not polled any server yet.
-        let polled = before.settings.servers.map(\.name).filter { isRecovered || before[$0].facts != nil || $0 == server.name }
+        let pollsAll = isRecovered && !hasPolledAll
+        defer { hasPolledAll = isRecovered }
+        let polled = before.settings.servers.map(\.name).filter { pollsAll || before[$0].facts != nil || $0 == server.name }
         await withDiscardingTaskGroup { [failover] group in
             for name in polled { group.addTask { await failover.awaitNewResponse(of: name) } }
         }
@@ -132,7 +138,7 @@ actor RegionRecovery {
         plan.silentSeconds = silence.map { UInt64($0) }
         if silence ?? .infinity < Self.silenceSeconds { plan.signsOfLife.append("its nodes still report to \(observer.name)") }
         plan.signsOfLife += isRecovered ? view.signsOfLife : []
-        for (name, facts) in view.allFacts.sorted(by: { $0.key < $1.key }) where view.settings.regions.region(of: name) == lost {
+        for (name, facts) in view.allFacts.sorted(by: { $0.key < $1.key }) {
             guard !facts.isReadOnly, let earlier = before[name].facts, !facts.executed.isSubset(of: earlier.executed) else { continue }
             plan.signsOfLife.append("\(name) still commits")
         }
@@ -152,13 +158,18 @@ actor RegionRecovery {
         return finished?.survey
     }
 
-    private func add(_ survey: RecoverySurvey, to plan: inout RecoveryPlan) async {
+    private func add(_ survey: RecoverySurvey, to plan: inout RecoveryPlan, for wanted: RegisteredServer) async {
         let end = ContinuousClock.now + .seconds(2)
         let own = try? await mysql.search(isOver: { .now >= end }, { try $0.transactions(1, before: $0.end).last?.time })
         plan.lastCommit = [own.map { $0 / 1_000_000 }, survey.archivedAt].compactMap(\.self).max().map(UnixTime.text)
-        let atServers = failover.view().allFacts.values.reduce(GTIDSet()) { $0.union($1.executed) }
-        plan.serversGTIDSet = "\(atServers.subtracting(state.executed).subtracting(survey.taken))"
-        (plan.archiveGTIDSet, plan.abandonedGTIDSet) = ("\(survey.taken)", "\(survey.abandoned.subtracting(atServers))")
+        var view = failover.view()
+        view.log.formUnion(survey.taken)
+        let decision = FailoverDecision(view)
+        let heir = decision.heir(preferring: wanted) ?? wanted.name
+        let inherited = view[heir].facts?.executed ?? GTIDSet()
+        plan.serversGTIDSet = "\(inherited.subtracting(view.log))"
+        (plan.archiveGTIDSet, plan.abandonedGTIDSet) = ("\(survey.taken)", "\(survey.abandoned.subtracting(inherited))")
+        plan.warnings += decision.consequencesOfClaim(for: heir)
         plan.archiveProblem = survey.archiveProblem
         guard let time = survey.archivedAt, let interval = state.settings.archive?.intervalMilliseconds else { return }
         let age = UnixTime.now.seconds - min(UnixTime.now.seconds, time)
@@ -172,28 +183,19 @@ actor RegionRecovery {
     /// Claims the generation. If the server is not the newest one, a switchover to it follows.
     ///
     /// - Returns: false if this node does not lead yet.
-    private func claim(for wanted: RegisteredServer) async throws(AdminError) -> Bool {
-        let overview = observer.serverOverview()
-        guard consensus.currentRole.isLeader, overview.settings.awaitsClaim else { return false }
-        let heir = try overview.heir(for: FailoverRequest(to: overview.decision.heir(preferring: wanted) ?? wanted.name, force: true))
-        let (claim, epoch) = (overview.decision.claim(for: heir.name), overview.settings.epoch)
-        // Nobody has been asked about that.
-        guard !overview.decision.needsReset(heir) else {
-            throw AdminError(.conflict, code: .noCandidate, message: overview.recoveryAlert.message, hint: overview.recoveryAlert.hint)
-        }
-        try await proposer.commitStep(of: failover) { settings in
-            let now = UnixTime.now.seconds
-            guard claim.apply(to: &settings, epoch: epoch, at: now) else { return false }
-            if heir.name != wanted.name { settings.failover.regions.move = Regions.Move(to: wanted.name, at: now) }
-            return true
-        }
-        return true
+    /// - Throws: 409 with the code `change_in_progress` if that gives up more than the request accepts.
+    private func claim(for wanted: RegisteredServer, accepting warnings: [String]) async throws(AdminError) -> Bool {
+        guard consensus.currentRole.isLeader else { return false }
+        let heir = FailoverDecision(failover.view()).heir(preferring: wanted) ?? wanted.name
+        var request = FailoverRequest(to: heir, force: true)
+        request.accepts = warnings.joined(separator: "; ")
+        return try await claims.claim(request, before: heir == wanted.name ? nil : wanted.name) != nil
     }
 }
 
 extension AdminError {
-    fileprivate static func regionRuns(_ region: String, signs: [String]) -> AdminError {
-        let error = RecoveryPlan.refusal(ofLost: region, signs: signs)
+    fileprivate static func regionRuns(_ plan: RecoveryPlan, isRecovered: Bool) -> AdminError {
+        let error = plan.refusal(isRecovered: isRecovered)
         return AdminError(.conflict, code: .regionRuns, message: error.message, hint: error.hint)
     }
 }

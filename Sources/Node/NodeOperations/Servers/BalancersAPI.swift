@@ -15,8 +15,9 @@ struct BalancersAPI: BalancersBackend {
             ?? failover.healthCheck(of: name).reasonNotToWrite(to: name, isWritableForOthers: observer.clusterView().isWritable(name))
     }
 
-    func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? {
-        consensus.reasonNotToRoute ?? failover.healthCheck(of: name).reasonNotToRead(from: name, maxLag: maxLag)
+    func reasonNotToRead(from name: String, maxLag: UInt64?, in region: String?) -> String? {
+        let check = failover.healthCheck(of: name)
+        return consensus.reasonNotToRoute ?? check.reasonNotToRead(from: name, maxLag: maxLag) ?? check.reason(for: name, outside: region)
     }
 }
 

@@ -55,7 +55,9 @@ struct FailoverAPI: FailoverBackend {
         }
         let isForced = request.force == true
         let move = committed.snapshot.state.settings.failover.regions.move
-        if let move, !isForced, request.to == move.server { return FailoverAnswer(epoch: primary.epoch) }
+        if let move, !isForced, request.to == move.server, !failover.view().isPrimaryUnreachable {
+            return FailoverAnswer(epoch: primary.epoch)
+        }
         if primary.step == .open, primary.server == request.to {
             if move != nil { try await commitStep(overruling: []) { $0.failover.regions.move.take() != nil } }
             // The bypass of a former primary keeps this one from being opened.
@@ -80,6 +82,7 @@ struct FailoverAPI: FailoverBackend {
         guard primary.step == .open || primary.step == .leaving else {
             try await commitStep(overruling: overruled) { settings in
                 if let resettable { settings.allowReset(of: resettable) }
+                settings.failover.regions.move = nil
                 guard adopts else { return settings.redirectPrimary(to: target, of: primary.epoch) }
                 return settings.adoptPrimary(target, of: primary.epoch, at: UnixTime.now.seconds)
             }
@@ -106,7 +109,9 @@ struct FailoverAPI: FailoverBackend {
     }
 
     /// Claims the generation of a recovery; nil if the leader has just done that by itself.
-    private func claim(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer? {
+    ///
+    /// - Parameter successor: the target of a switchover that is to follow.
+    func claim(_ request: FailoverRequest, before successor: String? = nil) async throws(AdminError) -> FailoverAnswer? {
         if let name = request.to { await failover.awaitNewResponse(of: name) }
         let overview = observer.serverOverview()
         guard overview.settings.awaitsClaim else { return nil }
@@ -115,7 +120,9 @@ struct FailoverAPI: FailoverBackend {
         let (claim, isReset) = (overview.decision.claim(for: server.name), overview.decision.needsReset(server))
         try await proposer.commitStep(of: failover) { settings in
             if isReset { settings.allowReset(of: server) }
-            return claim.apply(to: &settings, epoch: epoch, at: UnixTime.now.seconds)
+            guard claim.apply(to: &settings, epoch: epoch, at: UnixTime.now.seconds) else { return false }
+            settings.failover.regions.move = successor.map { Regions.Move(to: $0, at: UnixTime.now.seconds) }
+            return true
         }
         return FailoverAnswer(epoch: epoch)
     }

@@ -27,13 +27,18 @@ package struct ProbesAPI: ProbesBackend {
         let ownID = memberID(observer.identity)
         if let replacement = observer.replacement { return replacement.message }
         if observer.isRemoved() { return "this node is not a member of the cluster: it was removed" }
-        guard consensus.hasLeader else {
+        let view = state.isStandby(observer.name) ? observer.clusterView() : nil
+        guard consensus.hasLeader || view?.keepsReadersWithoutLeader == true else {
             if let old = observer.clusterView().oldReleases.first { return old.message }
             return state.membership.members.contains { memberID($0) == ownID }
                 ? "there is no leader yet" : "this node is not a member of the cluster: it was removed, or has not been added yet"
         }
         // An orchestrator counts a ready node as part of the quorum, and may stop the next node. So a rejoining node must be a voter.
-        if rejoins, !state.membership.voters.contains(where: { memberID($0) == ownID }) {
+        if let view {
+            if rejoins, consensus.hasLeader, view.membership.members.contains(where: { view.isSelf($0) && view.isBehind($0) }) {
+                return "this node is still copying the cluster log"
+            }
+        } else if rejoins, !state.membership.voters.contains(where: { memberID($0) == ownID }) {
             return "this node is still copying the cluster log and is not a voter yet"
         }
         guard state.epoch > 0 || state.settings.upstream.urls.isEmpty else {

@@ -1,5 +1,6 @@
 import ClusterAPI
 import LogFormat
+import NIOCore
 import NodeConsensus
 
 /// What the members' reports show about the two regions: what the standby region lacks, and whether it could take over.
@@ -25,38 +26,74 @@ extension ClusterView {
         regions.members(in: region, of: membership).compactMap(reportAgeSeconds).min()
     }
 
-    /// Whether the nodes of a region have all votes, and enough of them run to elect a leader.
-    package func hasQuorum(in region: String) -> Bool { votingRegion == region && isQuorum(membership.voters.count(where: isReachable)) }
+    /// Whether a node of the standby region should keep its readers while it has no leader. It should if the link is down, because they have
+    /// no better node then. It should not if only this node is cut off.
+    package var keepsReadersWithoutLeader: Bool {
+        let standby = regions.standby(in: membership)
+        let neighbours = standby.filter { !isSelf($0) }
+        guard neighbours.count < standby.count else { return false }
+        return neighbours.isEmpty || neighbours.contains(where: isReachable) && neighbours.allSatisfy { !isReachable($0) || isBehind($0) }
+    }
 
-    /// Why the votes must not move to a server's region for a switchover, as a clause; nil if a majority of its nodes could lead.
-    func reasonNotToMove(to server: String, in region: String) -> String? {
+    /// Whether the nodes of a region have all votes, and enough of them run to elect a leader. This node may have missed a move of the votes,
+    /// so each one's own report counts.
+    package func hasQuorum(in region: String) -> Bool {
+        votingRegion == region && isQuorum(membership.voters.count { isReachable($0) && report(of: $0)?.role != .learner })
+    }
+
+    /// Why the votes must not move to a region, as a clause; nil if a majority of its nodes could lead.
+    ///
+    /// - Parameter server: the primary, or the next one; nil if none is registered.
+    package func reasonNotToMoveVotes(to region: String, for server: String?) -> String? {
         let nodes = regions.members(in: region, of: membership)
         let reasons = nodes.compactMap { node in reasonNotToLead(node, beside: server).map { "\(node.name) \($0)" } }
         return nodes.isEmpty ? "it has no node" : 2 * reasons.count < nodes.count ? nil : reasons.joined(separator: "; ")
     }
 
-    private func reasonNotToLead(_ member: Member, beside server: String) -> String? {
+    private func reasonNotToLead(_ member: Member, beside server: String?) -> String? {
         guard isReachable(member), !unreached.contains(memberID(member)), let report = report(of: member) else { return "is not reachable" }
+        if received[memberID(member)]?.isFlapping(now) == true { return "has an unreliable link" }
         if !isSound(member) { return "has a damaged log" }
         if isBehind(member) { return "has not caught up with the cluster log" }
         if report.needs.isDiskLow { return "is low on disk space" }
-        if !members(reaching: server).contains(member.name) { return "cannot reach \(server)" }
-        return upstream.semiSync && !report.canPull ? "has no standby connection to the primary" : nil
+        if let server, !members(reaching: server).contains(member.name) { return "cannot reach \(server)" }
+        return upstream.semiSync && !report.canPull && member.name != leader ? "has not logged in to the primary" : nil
     }
 
-    /// The advice of `no_leader` on a node of the standby region; empty on any other.
-    var lostRegionAdvice: String {
-        guard let voting = votingRegion, let region = regions.region(of: own.name), region != voting else { return "" }
-        return " If region \(voting) is lost, run kingbus-ctl failover --region-lost --to SERVER, with a server in \(region)."
+    /// The hint of `no_leader` if it depends on the regions; nil if the usual one applies.
+    var regionHint: String? {
+        guard let primaryRegion, let region = regions.region(of: own.name) else { return nil }
+        let command = "kingbus-ctl failover --region-lost --to SERVER"
+        guard votingRegion == primaryRegion, regions.move == nil else {
+            return "The votes were moving between the regions, so a leader may need both. Restore the link, and start all nodes. "
+                + "If the other region is lost, run \(command), with a server in \(region)."
+        }
+        guard region != primaryRegion else { return nil }
+        return "Only the nodes in region \(primaryRegion) vote; check them, and the link. "
+            + "If that region is lost, run \(command), with a server in \(region)."
     }
 
     // MARK: - Alerts
 
-    /// - Parameter proxies: the proxies that have followed the cluster for some time.
-    func regionAlerts(proxies: [String]) -> [AlertAnswer] {
-        guard leader != nil, let voting = votingRegion, let standby = regions.other(than: voting) else { return [] }
+    /// - Parameters:
+    ///   - primary: nil during a change of the primary.
+    ///   - proxies: the proxies that have followed the cluster for some time.
+    func regionAlerts(primary: String?, proxies: [String]) -> [AlertAnswer] {
+        guard leader != nil else { return [] }
+        if let alert = primary.flatMap(votesAlert) { return [alert] }
+        guard let voting = votingRegion, let standby = regions.other(than: voting) else { return [] }
         return [behindAlert(standby, of: voting), aloneAlert(voting, beside: standby)].compactMap(\.self)
             + proxyAlerts(proxies, in: standby)
+    }
+
+    private func votesAlert(for primary: String) -> AlertAnswer? {
+        guard regions.move == nil, let region = primaryRegion, region != votingRegion,
+            let reason = reasonNotToMoveVotes(to: region, for: primary)
+        else { return nil }
+        return AlertAnswer(
+            code: .regionBehind, subject: AlertSubject.cluster,
+            message: "commits on \(primary) wait for the other region, because region \(region) cannot take over the votes: \(reason)",
+            hint: "Repair or add the nodes in \(region); the votes then move there. Or switch over to a server in the other region.")
     }
 
     private func behindAlert(_ standby: String, of voting: String) -> AlertAnswer? {

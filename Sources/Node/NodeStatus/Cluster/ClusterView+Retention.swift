@@ -8,17 +8,28 @@ import Raft
 
 /// The input for the leader's purge: who still needs segments on any node, and whether the members' disks are, or will be, too full.
 extension ClusterView {
+    /// The members outside the standby region. Neither the disks there nor the link may decide what the voters purge.
+    private var nearMembers: [Member] {
+        let standby = regions.standby(in: membership)
+        return membership.members.filter { !standby.contains($0) }
+    }
+
+    private var nearReports: [ClusterReport] {
+        let standby = regions.standby(in: membership).map(\.name)
+        return freshReports.filter { !standby.contains($0.name) }
+    }
+
     /// The known readers, consumers and members that need a part of the log. Throws if a member to which this node is `connected` has not
     /// reported recently what its readers need.
     package func logHolders(connected: Set<MemberID>, _ consumers: [ClusterSettings.Consumer]) throws(AdminError) -> [LogHolder] {
-        if let unreported = membership.members.first(where: { !isReachable($0) && connected.contains(memberID($0)) }) {
+        if let unreported = nearMembers.first(where: { !isReachable($0) && connected.contains(memberID($0)) }) {
             throw AdminError(
                 .serviceUnavailable, code: .needsUnknown,
                 message: "member '\(unreported.name)' has not reported in the last few seconds which binlogs its replicas still need",
                 hint: "Try again in a moment.")
         }
         // If a disk is low, keep nothing for readers and lagging members. They must not prevent the cluster from storing new events.
-        let maxBytes = freshReports.contains { $0.needs.isDiskLow } ? 0 : LogHolder.defaultMaxBytes
+        let maxBytes = nearReports.contains { $0.needs.isDiskLow } ? 0 : LogHolder.defaultMaxBytes
         var holders: [LogHolder] = []
         for report in freshReports {
             holders += report.needs.readers.map { LogHolder(kind: .reader, name: report.name, neededIndex: $0, maxBytes: maxBytes) }
@@ -51,7 +62,7 @@ extension ClusterView {
     /// How many bytes must be freed so that each member has twice its `--min-free`. A disk with less is *nearly full*, and `--when-full
     /// purge` then purges unarchived segments.
     package var lackingBytes: UInt64 {
-        freshReports.map { report in
+        nearReports.map { report in
             let wanted = min(report.diskMinimumBytes, .max / 2) * 2
             return wanted - min(wanted, report.diskFreeBytes)
         }.max() ?? 0

@@ -171,14 +171,16 @@ extension ClusterView: PrimaryWitnesses {
     /// Two kinds of members are left out: a member without a standby connection while the primary uses semi-sync, and a member that cannot
     /// reach a server which this node reaches. Such a member would give leadership up, and get it back again and again.
     package func preferredLeader(primaryZone: String = "") -> Member? {
-        let unreachable = own.failover.silent
+        // The nodes find the other region's servers at different moments after a failure of the link.
+        func silent(in report: ClusterReport) -> [String] { report.failover.silent.filter { regions.region(of: $0) == votingRegion } }
+        let unreachable = silent(in: own)
         let reachingMore = unreachable.flatMap(voters).map(\.name)
         func rank(_ report: ClusterReport) -> (Int, Int, Int) {
             (reachingMore.contains(report.name) && report.priority > 0 ? 1 : 0, report.priority, report.zone == primaryZone ? 1 : 0)
         }
         let better = membership.members.compactMap { member -> (member: Member, rank: (Int, Int, Int))? in
             guard member.role == .voter, !isSelf(member), isReachable(member), isSteady(member), let report = report(of: member),
-                !own.upstream.semiSync || report.canPull, Set(report.failover.silent).isSubset(of: unreachable), rank(report) > rank(own)
+                !own.upstream.semiSync || report.canPull, Set(silent(in: report)).isSubset(of: unreachable), rank(report) > rank(own)
             else { return nil }
             return (member, rank(report))
         }

@@ -26,6 +26,8 @@ package struct ClusterView: Sendable {
     /// Members to which this node has had no connection for some seconds. Their reports may still arrive.
     var unreached: Set<MemberID> = []
     package var regions: Regions = Regions()
+    /// See ``FailoverSettings/primaryRegion``.
+    var primaryRegion: String?
 
     // MARK: - Members
 
@@ -180,7 +182,7 @@ package struct ClusterView: Sendable {
         let effect = primary.map { ", so commits on \($0) block until a quorum of nodes is running" } ?? ""
         return AlertAnswer(
             code: .noLeader, subject: AlertSubject.cluster, message: "there is no leader" + effect,
-            hint: (oldReleases.first.map { $0.message + "." } ?? hint) + lostRegionAdvice + state.advice)
+            hint: (oldReleases.first.map { $0.message + "." } ?? regionHint ?? hint) + state.advice)
     }
 
     /// The alert about an outdated or unreachable member; otherwise the alerts that the member has reported.

@@ -17,7 +17,8 @@ extension AdminError {
         hint: "Register the primary first, and then its replicas: kingbus-ctl servers add NAME URL")
 
     package static func withoutRegion(_ name: String) -> AdminError {
-        .badRequest("no region has \(name)", hint: "List it under regions in the cluster configuration file, and apply the file.")
+        .badRequest(
+            "\(name) is not listed under regions", hint: "Add it to a region in the cluster configuration file, and apply the file.")
     }
 
     package static func unknownServer(_ name: String) -> AdminError {

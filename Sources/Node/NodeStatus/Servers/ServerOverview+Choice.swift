@@ -40,7 +40,7 @@ extension ServerOverview {
         }
         // The best candidate is passed over, usually because `--no-cross-zones` keeps an automatic failover out of its zone.
         if first != successors.first, !decision.isRejoining(server), successors.contains(server.name) {
-            if let zoneReason = decision.zoneToStayIn(server) { return zoneReason }
+            if let zoneReason = decision.reasonInPlace(of: server) { return zoneReason }
             if let first { return first == server.name ? "it is the best candidate in zone \(server.zone)" : "\(first) is preferred" }
         }
         return reasonForRank(of: server, best: successors.first)

@@ -164,13 +164,14 @@ extension ServerOverview {
         let others = settings.servers.filter { $0.name != primary.name }
         // An operator who disables automatic failover and gives all replicas priority 0 does not expect a candidate.
         guard settings.isAutomatic || others.contains(where: { $0.priority > 0 }) else { return nil }
-        let candidates = settings.isAutomatic ? decision.automaticCandidates : decision.candidates(besides: [primary.name])
+        let candidates =
+            settings.isAutomatic ? decision.automaticCandidates : others.filter { decision.reasonNotToChoose($0) == nil }.map(\.name)
         guard !candidates.contains(where: { decision.isNear($0) || decision.isWithinTargetLag($0) }) else { return nil }
         let reasons = others.map { server in
             let lag = "it is more than \(FailoverDecision.nearSeconds) s behind" + (lagCause(at: server.name).map { " (\($0.text))" } ?? "")
-            return "\(server.name): \(decision.reasonNotToChoose(server) ?? decision.zoneToStayIn(server) ?? lag)"
+            return "\(server.name): \(decision.reasonNotToChoose(server) ?? decision.reasonInPlace(of: server) ?? lag)"
         }
-        let lagging = others.filter { decision.reasonNotToChoose($0) == nil && decision.zoneToStayIn($0) == nil }
+        let lagging = others.filter { decision.reasonNotToChoose($0) == nil && decision.reasonInPlace(of: $0) == nil }
         return AlertAnswer(
             code: .noCandidate, subject: AlertSubject.cluster,
             message: "no server could take over from \(primary.name) within seconds: "

@@ -9,7 +9,7 @@ import NodeFailover
 /// What the status and `failover` report after a `recover`: why the cluster waits, the one command that continues, and what it has given up.
 extension ServerOverview {
     /// The alert while the cluster has not claimed its generation.
-    package var recoveryAlert: AlertAnswer {
+    var recoveryAlert: AlertAnswer {
         let prefix = "the recovered cluster acknowledges no commits and changes no server"
         guard let name = decision.bestHeir else {
             let reasons = settings.servers.compactMap { server in decision.reasonNotToClaim(for: server).map { "\(server.name): \($0)" } }

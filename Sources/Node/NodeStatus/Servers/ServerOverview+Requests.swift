@@ -38,7 +38,7 @@ extension ServerOverview {
         }
         try checkCandidates(for: request, after: primary)
         if movesVotes(for: request), let name = request.to, let region = settings.regions.region(of: name),
-            let reason = cluster.reasonNotToMove(to: name, in: region)
+            let reason = cluster.reasonNotToMoveVotes(to: region, for: name)
         {
             throw AdminError(
                 .conflict, code: .noMajority, message: "region \(region) cannot take over the votes: \(reason)",

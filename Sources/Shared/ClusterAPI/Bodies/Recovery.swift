@@ -8,6 +8,8 @@ package struct RecoveryRequest: RequestParameters {
     package var dryRun: Bool?
     @Field("Do not read the archive. Set this only if the plan had an archive_problem.")
     package var withoutArchive: Bool?
+    @Field("The warnings of the plan. If there are new ones after the restart, the error is change_in_progress; get a new plan then.")
+    package var accepts: [String]?
 
     package init() {}
 
@@ -60,15 +62,15 @@ package struct RecoveryPlan: APIObject {
     package var silentSeconds: UInt64?
     @Field("The transactions that the node gets from the archive.")
     package var archiveGTIDSet: String = ""
-    @Field("The later transactions of the servers that respond. The node reads them from there.")
+    @Field("The later transactions of the newest server that responds. The node reads them from there.")
     package var serversGTIDSet: String = ""
     @Field("The transactions at the end of the node's log that are not known to be committed. They move to abandoned/.")
     package var abandonedGTIDSet: String = ""
     @Field("Why the archive cannot be used. Otherwise null.")
     package var archiveProblem: String?
-    @Field("What shows that the other region still runs. If there is any, the request requires force.")
+    @Field("What shows that the other region still runs. If there is any, do not continue without force.")
     package var signsOfLife: [String] = []
-    @Field("Other risks.")
+    @Field("What continuing gives up or risks.")
     package var warnings: [String] = []
 
     package init() {}
@@ -78,10 +80,16 @@ package struct RecoveryPlan: APIObject {
 
 extension RecoveryPlan {
     /// The refusal of a request without force, for the node and for a client that has seen a sign of life itself.
-    package static func refusal(ofLost region: String, signs: [String]) -> (message: String, hint: String) {
-        (
-            "region \(region) may still be running: \(signs.joined(separator: "; "))",
-            "To move without a loss, run kingbus-ctl switchover --to SERVER. To stop that region and continue here, add --force."
+    ///
+    /// - Parameter isRecovered: whether the node has left the old cluster already.
+    package func refusal(isRecovered: Bool) -> (message: String, hint: String) {
+        let otherWay =
+            isRecovered
+            ? "To keep it, stop this node, empty its data directory, start it, and run kingbus-ctl apply."
+            : "To move without a loss, run kingbus-ctl switchover --to SERVER."
+        return (
+            "the cluster may still be running: \(signsOfLife.joined(separator: "; "))",
+            "\(otherWay) To stop it and continue here, add --force."
         )
     }
 }

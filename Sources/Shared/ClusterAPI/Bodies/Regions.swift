@@ -19,9 +19,9 @@ package struct RegionSettings: RequestParameters {
 package struct RegionsAnswer: APIObject {
     @Field("The names of the nodes and servers in each region.")
     package var names: [String: [String]]
-    @Field("The region whose nodes vote. Absent while the votes move.", .occasional)
+    @Field("The region whose nodes vote. Absent while nodes of both regions vote.", .occasional)
     package var voting: String?
-    @Field("The other region. Absent while the votes move.", .occasional)
+    @Field("The other region. Absent while nodes of both regions vote.", .occasional)
     package var standby: String?
     @Field(
         "The age of the oldest commit that the standby region lacks, or 0. Absent without a leader or a node in that region.", .occasional)

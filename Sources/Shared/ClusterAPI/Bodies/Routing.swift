@@ -20,7 +20,7 @@ package struct RoutingAnswer: APIObject {
     package var replicas: [ReadableReplica] = []
     @Field("The region without the primary. Absent if the cluster has no regions.", .occasional)
     package var standbyRegion: String?
-    @Field("Like replicas, for that region. Only a proxy whose zone is there uses them.", .occasional)
+    @Field("Like replicas, for that region. Only a proxy whose --zone names it uses them.", .occasional)
     package var standbyReplicas: [ReadableReplica]?
     @Field("The number of the connection drain that the leader requests in a switchover; otherwise 0. Null from a release before 0.8.0.")
     package var drain: UInt64?
