@@ -102,7 +102,7 @@ import Testing
         #expect(error?.has(.notCopied) == true)
     }
 
-    @Test func `a marked server is no donor, and a marked primary protects the servers without a mark`() {
+    @Test func `a marked server is not a donor, and a marked primary protects the servers without a mark`() {
         var servers = Self.servers
         func donor(isForced: Bool = false) -> String? {
             CloneSubject.donor(for: "db4", release: ServerVersion(8, 0, 33), servers, onlyPrimary: false, isForced: isForced)?.name
@@ -122,7 +122,7 @@ import Testing
     @Test func `the donor of a copy that was begun is known`() {
         var facts = ObservedServer()
         facts.persisted = ["clone_valid_donor_list": "db1:33060,\(ObservedServer.copyMarker)"]
-        #expect(CloneCopy.isBegun(at: facts, from: "db1:33060") && !CloneCopy.isBegun(at: facts, from: "db1:3306"))
+        #expect(facts.isCloned(from: "db1:33060") && !facts.isCloned(from: "db1:3306"))
     }
 
     @Test func `a sound replica gives the copy, or else the primary, if its release fits`() {

@@ -32,6 +32,7 @@ final class ComparisonLoop {
     let term: UInt64
     private let node: RowComparison.Parts
     private var schedule = PassSchedule()
+    private var detector = StallDetector()
     private var servers: [String: ComparedServer] = [:]
     private var scope: (value: ComparisonScope, until: MonotonicTime)?
     private var setting: Setting?
@@ -49,6 +50,9 @@ final class ComparisonLoop {
     /// Nil unless a pass is being worked on.
     private(set) var progress: RowComparison.Progress?
 
+    /// See ``StallDetector/stalls(in:)``.
+    var stalls: [String: String] { detector.stalls(in: node.consensus.committed.snapshot.state.settings.failover.rows) }
+
     init(term: UInt64, node: RowComparison.Parts) { (self.term, self.node) = (term, node) }
 
     /// Takes a step, and returns the time until the next one in milliseconds.
@@ -59,20 +63,23 @@ final class ComparisonLoop {
         let hasWork =
             record.pass != nil || record.isPassRequested
             || settings.failover.servers.contains {
-                record[$0.serverUUID].differs || PassSchedule.isDue($0.serverUUID, in: record, at: now)
+                record[$0.serverUUID].needsCheck || PassSchedule.isDue($0.serverUUID, in: record, at: now)
             }
-        guard hasWork, settings.failover.servers.count > 1 || record.pass != nil else { return suspend(for: 60 * Self.idleMilliseconds) }
+        guard hasWork, settings.failover.servers.count > 1 || record.pass != nil else { return pause(for: 60 * Self.idleMilliseconds) }
         if scope.map({ .now >= $0.until || $0.value.view.settings != settings.failover }) ?? true {
             scope = (ComparisonScope(node.failover.view(), level: settings.featureLevel), .inMilliseconds(Self.scopeMilliseconds))
         }
         guard let scope = scope?.value, scope.pause == nil, let step = scope.view.settings.primary,
             let primary = scope.view.settings.openPrimary
-        else { return suspend(for: Self.idleMilliseconds) }
+        else { return pause(for: Self.idleMilliseconds) }
         let restedAt = servers.values.map(\.restedAt).reduce(notBefore, max)
         if case let now = MonotonicTime.now, now < restedAt {
             return min(Self.scopeMilliseconds, UInt64(restedAt.seconds(since: now) * 1000) + 1)
         }
-        guard !node.failover.isThrottling else { return Self.idleMilliseconds }
+        guard !node.failover.isThrottling else {
+            detector.recordPause()
+            return Self.idleMilliseconds
+        }
         let writer = FindingWriter(consensus: node.consensus, failover: node.failover, sealer: node.sealer, term: term, step: step)
         do {
             guard let hasWorked = try work(scope, primary: primary, writer) else { return suspend(for: Self.idleMilliseconds) }
@@ -94,6 +101,12 @@ final class ComparisonLoop {
         }
     }
 
+    /// Suspends the work because nothing can or must be compared now. That time does not count as a stall.
+    private func pause(for milliseconds: UInt64) -> UInt64 {
+        detector.recordPause()
+        return suspend(for: milliseconds)
+    }
+
     /// Drops the work, and closes the connections.
     private func suspend(for milliseconds: UInt64) -> UInt64 {
         (setting, pass, repairs) = (nil, nil, nil)
@@ -107,14 +120,23 @@ final class ComparisonLoop {
         let action = schedule.decide(record, primary: primary.serverUUID, replicas: replicas.map(\.serverUUID), at: scope.view.now)
         var members: [String] = []
         switch action {
-        case .idle: break
-        case .run(let running): members = running
+        case .idle: detector.recordPause()
+        case .run(let running):
+            members = running
+            let number = record.lastPassNumber
+            let reached = checkpoint.flatMap { $0.passNumber == number ? $0.value.cursor : nil }
+            detector.recordWork(inPass: number, at: reached ?? ComparisonPass.Cursor(), now: .now)
         case .begin, .drop, .abandon:
             try perform(action, on: record, writer)
+            guard case .drop(let dropped) = action else { return true }
+            // The other dropped servers have a reason that `verify --rows` shows.
+            for replica in replicas where dropped.contains(replica.serverUUID) {
+                detector.recordFailure(of: replica.serverUUID, in: record, now: .now)
+            }
             return true
         }
         let read = replicas.filter {
-            members.contains($0.serverUUID) || record[$0.serverUUID].differs || record[primary.serverUUID].differs
+            members.contains($0.serverUUID) || record[$0.serverUUID].needsCheck || record[primary.serverUUID].differs
         }
         let strictness = Dictionary(read.map { ($0.serverUUID, scope.isStrict($0)) }) { first, _ in first }
         let wanted = Setting(
@@ -235,4 +257,9 @@ final class ComparisonLoop {
         nextSave = .inMilliseconds(Self.saveMilliseconds)
         return true
     }
+}
+
+extension RowRecord.Result {
+    /// Whether a ``RepairCheck`` has work at the server.
+    fileprivate var needsCheck: Bool { differs || !tally.retries.isEmpty }
 }

@@ -46,6 +46,7 @@ package final class RowComparison: Sendable {
     private let node: Parts
     private let signal = WakeSignal()
     private let shown = Mutex<Progress?>(nil)
+    private let shownStalls = Mutex<[String: String]>([:])
     private let thread = Mutex<WorkerThread?>(nil)
 
     package init(consensus: Consensus, failover: Failover, sealer: Sealer, logger: Logger) {
@@ -54,6 +55,9 @@ package final class RowComparison: Sendable {
 
     /// Nil unless this node leads, and works on a pass.
     package var progress: Progress? { shown.withLock { $0 } }
+
+    /// By `server_uuid`: why the comparison of a server does not end, as a clause. Nil unless this node leads, and there is such a server.
+    package var stalls: [String: String]? { shownStalls.withLock { $0.isEmpty ? nil : $0 } }
 
     /// The first keys of a difference, for people: `missing (id=3)`. They can be personal data. Empty if their secret is lost.
     package func keys(of difference: RowRecord.Difference) -> [String] {
@@ -84,6 +88,7 @@ package final class RowComparison: Sendable {
             }
             milliseconds = loop?.advance() ?? Self.followerMilliseconds
             shown.withLock { [progress = loop?.progress] in $0 = progress }
+            shownStalls.withLock { [stalls = loop?.stalls] in $0 = stalls ?? [:] }
         }
     }
 }

@@ -206,7 +206,7 @@ package struct ClusterObserver: Sendable {
             registered: mysql.registeredReplicas, proxies: proxies.contacts(),
             replacedBy: consensus.generations.replacement.map { "\($0.generation)" },
             encryption: ReportedEncryption(log, encryptionSurvey.value, first: secret.first),
-            rowPass: comparison.progress.map(ReportedPass.init))
+            rowPass: comparison.progress.map(ReportedPass.init), rowStalls: comparison.stalls)
     }
 
     /// Whether the upstream or a registered server encrypts its binlog.

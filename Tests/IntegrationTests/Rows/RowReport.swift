@@ -1,4 +1,4 @@
-/// What `kingbus-ctl verify --rows --output json` prints, and `GET /v1/rows` returns.
+/// The output of `kingbus-ctl verify --rows --output json`, which is also the response to `GET /v1/rows`.
 struct RowReport: Decodable, CustomStringConvertible {
     struct Pass: Decodable {
         var table: String?
@@ -12,7 +12,7 @@ struct RowReport: Decodable, CustomStringConvertible {
         var keys: [String]
     }
 
-    /// Also a part of `servers list`.
+    /// `servers list` prints this, too.
     struct Summary: Decodable {
         var state: String
         /// Seconds since 1970.
@@ -56,10 +56,10 @@ struct RowReport: Decodable, CustomStringConvertible {
         return ([result, paused, pass.map { "\($0)" }].compactMap(\.self) + lines).joined(separator: "; ")
     }
 
-    /// Whether no pass runs, and none is about to begin.
+    /// Whether no pass is running or requested.
     var isIdle: Bool { pass == nil && !requested }
 
-    /// Why the servers allow no comparison now; nil if they do. A pass that fails is no such reason.
+    /// Why the servers cannot be compared now; nil if they can. An error in a pass does not count, because a test must not excuse it.
     var obstacle: String? {
         let reasons = servers.filter { $0.rows.state != "reference" }.map(\.rows.reason)
         let pause = paused.flatMap { $0.hasPrefix("some members") || $0.contains("cannot be read: ") ? $0 : nil }
@@ -75,7 +75,7 @@ struct RowReport: Decodable, CustomStringConvertible {
     var unproven: Set<String> { Set(servers.flatMap { server in server.unproven.map { "\(server.name) \($0.prefix { $0 != ":" })" } }) }
 }
 
-/// The answer to `GET /v1/history`, as far as the tests of the comparison need it.
+/// The fields of the response to `GET /v1/history` that the tests of the comparison need.
 struct RowHistory: Decodable {
     struct Event: Decodable {
         var kind: String

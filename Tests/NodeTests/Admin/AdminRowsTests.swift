@@ -36,7 +36,7 @@ extension AdminFixture: RowsBackend {
     private var record: RowRecord {
         var record = RowRecord()
         record["a"].differences = [Self.cache, Self.orders].map { RowRecord.Difference(table: $0, summary: "1 row is missing") }
-        (record["b"].accepted, record["b"].hadFilter) = ([Self.cache], true)
+        (record["b"].accepted, record["b"].hadFilter) = ([record["a"].differences[0]], true)
         record.pass = RowRecord.Pass(number: 1, startedAt: 1)
         return record
     }
@@ -81,6 +81,16 @@ extension AdminFixture: RowsBackend {
         }
         record.changePolicy(to: policy(skip: ["x.*"]))
         #expect(record.isPassRequested && record.pass == nil)
+    }
+
+    @Test func `a narrower skip discards the results, and keeps the marks`() {
+        var record = record
+        (record.policy.skip, record["a"].comparedAt, record["c"].comparedAt) = (["x.*", "y.*"], 1, 1)
+        var wider = record
+        wider.changePolicy(to: policy(skip: ["x.*", "y.*", "z.*"]))
+        #expect(wider.results == record.results)
+        record.changePolicy(to: policy(skip: ["x.*"]))
+        #expect(record.results == self.record.results && record.isPassRequested)
     }
 
     @Test func `off ends the pass, and keeps the marks`() {

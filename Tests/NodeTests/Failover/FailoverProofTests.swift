@@ -219,12 +219,15 @@ import Testing
 
     private static func close(_ settings: inout ClusterSettings) { _ = settings.closePrimary(of: 1, because: .silence, at: 1) }
 
-    @Test(arguments: ["filter", "delay", "lock", "lag", "skipped errors", "the primary's server_id", "group"])
+    @Test(arguments: ["filter", "former filter", "delay", "lock", "lag", "skipped errors", "the primary's server_id", "group"])
     func `a server is passed over for`(reason: String) {
         let action = next(Self.close) { view in
             view["db1"].facts = nil
+            // Below feature level 9, the filter gets no mark, so the server's response alone must rule it out.
+            view.storesRows = reason != "filter"
             switch reason {
-            case "filter": view.settings.rows.recordFilter(at: ServerSamples.uuid("db2"))
+            case "filter": view["db2"].facts!.channels[0].filters = ["replicate_ignore_db": "a"]
+            case "former filter": view.settings.rows.recordFilter(at: ServerSamples.uuid("db2"))
             case "delay": view["db2"].facts!.channels[0].delaySeconds = 3600
             case "lock": view["db2"].facts!.isLocked = true
             case "skipped errors": view["db2"].facts!.variables["slave_skip_errors"] = "1062"

@@ -5,6 +5,7 @@ import MySQLClient
 import NIOCore
 import Testing
 
+@testable import NodeAdmin
 @testable import NodeBase
 @testable import NodeFailover
 @testable import NodeStatus
@@ -18,7 +19,7 @@ struct RowMarkTests {
             FailoverDecision(ServerSamples.overview { change(&$0.failover.rows[Self.db2]) }.view).candidates(besides: ["db1"]).first
         }
         #expect(first { _ in } == "db2")
-        #expect(first { $0.accepted = Self.differences(1).map(\.table) } == "db3")
+        #expect(first { $0.accepted = Self.differences(1) } == "db3")
         #expect(first { $0.tally.missingObjects.append("routine shop.tidy") } == "db3")
     }
 
@@ -74,8 +75,44 @@ struct RowMarkTests {
         let overview = ServerSamples.overview({ $0.failover.rows[Self.db2].differences = Self.differences(1) })
         let refusal = try overview.plan(for: FailoverRequest(to: "db2", force: nil, epoch: nil)).refusal
         #expect(refusal?.contains("shop.t0: 1 row is missing") == true)
+        let error = #expect(throws: AdminError.self) { try overview.check(FailoverRequest(to: "db2", force: nil, epoch: nil)) }
+        #expect(error?.hint.hasPrefix("db1 remains the primary. To switch over to db2, first repair or re-clone it") == true)
+        #expect(error?.hint.hasSuffix("kingbus-ctl servers rejoin db2.") == true)
         let forced = try overview.plan(for: FailoverRequest(to: "db2", force: true, epoch: nil))
         #expect(forced.next == "db2" && forced.warning?.contains("shop.t0") == true)
+    }
+
+    /// db2 is chosen, and has applied 10 transactions a second for four seconds. db3 has the whole log, but its rows differ.
+    @Test(arguments: [(540, false), (1140, false), (1240, true)])
+    func `a failover does not wait for a complete replica that is known to need far more than a minute`(log: Int, turns: Bool) {
+        let view = ServerSamples.overview { settings in
+            settings.failover.rows[ServerSamples.uuid("db3")].differences = Self.differences(1)
+            _ = settings.closePrimary(of: 1, because: .silence, at: 1)
+            _ = settings.choosePrimary("db2", of: 2, at: 1)
+        } seen: { view in
+            let all = ServerSamples.set("db1:1-\(log)")
+            (view.log, view.required, view.stepAge) = (all, all, 4)
+            (view["db1"].facts, view["db3"].facts!.executed) = (nil, all)
+            for second in Int64(0)...4 {
+                view["db2"].facts!.executed = ServerSamples.set("db1:1-\(10 + 10 * second)")
+                view["db2"].progress.record(view["db2"].facts!, log: LogMoment(required: all), at: .uptimeNanoseconds(0) + .seconds(second))
+            }
+        }.view
+        #expect(FailoverDecision(view).next == (turns ? .change(.choose("db3")) : .wait(for: "db2 to catch up")))
+        // Nothing is known about db1, so it may be in time.
+        #expect(FailoverDecision(view).substitutes(for: "db2", among: ["db1", "db3"]) == ["db1"])
+    }
+
+    @Test func `an operator can accept unlisted tables only if no pass can list them`() throws {
+        var settings = ServerSamples.settings { $0.failover.rows[Self.db2].hasUnlisted = true }
+        settings.failover.rows[Self.db2].tally.unproven.append("shop.log: its engine is MyISAM")
+        settings.failover.rows[Self.db2].tally.unlisted = 1
+        try Self.accept("db2", in: &settings)
+        #expect(settings.failover.rows[Self.db2].differs)
+        settings.failover.rows[Self.db2].tally.unlisted = 0
+        #expect(settings.failover.rows[Self.db2].findings == [RowRecord.hiddenClause])
+        try Self.accept("db2", in: &settings)
+        #expect(!settings.failover.rows[Self.db2].isMarked)
     }
 
     @Test func `only what was shown is accepted`() throws {
@@ -88,7 +125,7 @@ struct RowMarkTests {
         }
         #expect(settings == before)
         try Self.accept("db2", in: &settings)
-        #expect(!settings.failover.rows[Self.db2].isMarked && settings.failover.rows[Self.db2].accepted.map(\.table) == ["t0", "t1"])
+        #expect(!settings.failover.rows[Self.db2].isMarked && settings.failover.rows[Self.db2].accepted == Self.differences(2))
     }
 
     @Test func `a present filter and unlisted tables keep their marks, and the accepted tables have a limit`() throws {
@@ -130,12 +167,12 @@ struct RowMarkTests {
         let keys = [7, 8].map { SecretKey([UInt8](repeating: $0, count: Sealer.keyBytes)) }
         let (old, new) = (Sealer(keys: [keys[0]]), Sealer(keys: [keys[1]]))
         var tally = RowRecord.Tally()
-        tally.unlisted = 2
+        (tally.unlisted, tally.retries) = (2, [TableName(database: "shop", table: "log")])
         tally.unproven.append("shop.log: no key")
         tally.missingObjects.append("trigger shop.audit")
         var (rows, result, pass) = (RowRecord(), RowRecord.Result(), RowRecord.Pass(number: 3, startedAt: 4))
         (result.comparedAt, result.tally, result.hasUnlisted, result.hadFilter) = (5, tally, true, true)
-        result.accepted = [TableName(database: "a.b", table: "ü")]
+        result.accepted = [RowRecord.Difference(table: TableName(database: "a.b", table: "ü"), summary: "a", rowCount: 2)]
         result.differences = [
             RowRecord.Difference(
                 table: TableName(database: "shop", table: "t"), summary: "s", rowCount: 6, fingerprint: .max,

@@ -71,6 +71,41 @@ import Testing
         #expect(found.map(\.variant) == [nil])
     }
 
+    @Test(arguments: [false, true])
+    func `a former primary that differs is not overwritten, unless another replica is equal`(hasWitness: Bool) throws {
+        var overview = ServerSamples.overview(
+            { settings in
+                ServerSamples.replace(&settings)
+                _ = settings.setStanding(.member, of: "db1")
+                settings.failover.rows[Self.db1].differences = [Self.difference()]
+                settings.failover.rows[Self.db3].comparedAt = hasWitness ? 9000 : nil
+            }, seen: ServerSamples.replaced)
+        overview.cluster.featureLevel = .nine
+        let alert = try #require(alerts(overview).first)
+        #expect(alert.message.contains("it was the primary before") != hasWitness && alert.has(.serverRows, .oddPrimary) != hasWitness)
+        #expect(alert.hint.contains("--clone") == hasWitness)
+    }
+
+    @Test func `a stalled pass is an alert, unless a pause has a reason`() throws {
+        func stalled(_ change: (inout RowRecord) -> Void = { _ in }, seen: (inout FailoverDecision.View) -> Void = { _ in })
+            -> [AlertAnswer]
+        {
+            var overview = overview(change, seen: seen)
+            overview.cluster.own.rowStalls = [Self.db1: "it is stuck", Self.db2: "it is stuck"]
+            return alerts(overview)
+        }
+        #expect(stalled().map(\.message) == ["db2 cannot be compared with the primary: it is stuck"])
+        let alert = try #require(stalled().first)
+        #expect(alert.has(.serverRows, .stalled) && alert.hint.contains("skip") && !alert.hint.contains("--clone"))
+        #expect(stalled { $0.policy.percent = 0 }.isEmpty)
+        #expect(stalled(seen: { $0["db2"].facts?.grants = Grants(["GRANT SELECT ON `shop`.* TO `k`@`%`"]) }).isEmpty)
+    }
+
+    @Test(arguments: [(0, RowsAnswer.Verdict.equal), (1, .incomplete)] as [(UInt64, RowsAnswer.Verdict)])
+    func `a result proves the rows equal for 30 days`(extraSeconds: UInt64, expected: RowsAnswer.Verdict) {
+        #expect(answer(overview(seen: { $0.now = 9000 + 30 * 86_400 + extraSeconds })).result == expected)
+    }
+
     @Test func `a primary with the mark names a complete server to go back to`() throws {
         let found = alerts(overview { ($0[Self.db1].differences, $0[Self.db2].hadFilter) = ([Self.difference()], true) })
         let alert = try #require(found.first)
@@ -95,7 +130,7 @@ import Testing
     @Test func `what is not proved is no alert, and is not equal either`() {
         let changes: [(ServerRows.State, (inout RowRecord) -> Void)] = [
             (.unproven, { $0[Self.db2].tally.unproven.append("shop.log: it has no key") }),
-            (.accepted, { $0[Self.db2].accepted = [Self.difference().table] }),
+            (.accepted, { $0[Self.db2].accepted = [Self.difference()] }),
             (.notCompared, { $0[Self.db2].comparedAt = nil }), (.notCompared, { $0.policy.percent = 0 }),
         ]
         for (state, change) in changes {

@@ -69,6 +69,60 @@ import Testing
         #expect(record["b"].hasUnlisted && record["c"].hadFilter && record["c"].tally == unproven)
     }
 
+    @Test func `the mark of an unlisted table stays for as long as any table is unproven`() {
+        var unproven = RowRecord.Tally()
+        unproven.unproven.append("shop.log: reads on b time out")
+        record["b"].hasUnlisted = true
+        for (tally, staysMarked) in [(unproven, true), (unproven, true), (RowRecord.Tally(), false)] {
+            record.beginPass(with: ["a", "b"], at: 0)
+            endPass(at: 1, ["b": tally])
+            #expect(record["b"].differs == staysMarked && record["b"].mayHideUnlisted == staysMarked)
+        }
+    }
+
+    @Test func `a table that is found to differ after the list is full can be listed by a pass`() {
+        record["b"].tally.unproven.append("shop.log: its engine is MyISAM")
+        for number in 0...RowRecord.maxListed { record.add(difference("t\(number)"), at: "b") }
+        #expect(record["b"].hasUnlisted && !record["b"].mayHideUnlisted)
+    }
+
+    @Test(
+        arguments: [
+            (3, "3 missing rows", 3, "3 changed rows", false), (3, "3 missing rows", 2, "2 missing rows", false),
+            (3, "3 missing rows", 4, "4 missing rows", true), (3, "3 missing rows", 0, "the table is missing", true),
+            (0, "column a is missing", 0, "column a is missing", false), (0, "column a is missing", 0, "columns a, b are missing", true),
+            (0, "column a is missing", 1, "1 changed row", true),
+        ] as [(UInt64, String, UInt64, String, Bool)])
+    func `an accepted table differs again if it has more damage`(
+        rows: UInt64, summary: String, laterRows: UInt64, laterSummary: String, differs: Bool
+    ) {
+        let table = difference("orders").table
+        record["b"].accepted = [RowRecord.Difference(table: table, summary: summary, rowCount: rows, fingerprint: 1)]
+        record.add(RowRecord.Difference(table: table, summary: laterSummary, rowCount: laterRows, fingerprint: 2), at: "b")
+        #expect(record["b"].differs == differs && record["b"].accepts(table) != differs)
+    }
+
+    @Test(arguments: [false, true]) func `a retry completes the result of a pass in which a table was locked`(differs: Bool) {
+        let (log, orders) = (difference("log").table, difference("orders").table)
+        var tally = RowRecord.Tally()
+        for table in [log, orders] { tally.addUnproven(table, because: "reads on b time out", isTemporary: true) }
+        record["b"].hadFilter = true
+        record.beginPass(with: ["a", "b"], at: 0)
+        endPass(at: 1, ["b": tally])
+        for _ in 1...2 { record.endRetry(of: log, at: "b", primary: "a", with: nil) }
+        #expect(record["b"].tally.unproven.lines == ["shop.orders: reads on b time out"] && record["b"].tally.unproven.count == 1)
+        #expect(record["b"].tally.retries == [orders] && record["b"].hadFilter)
+        record.endRetry(of: orders, at: "b", primary: "a", with: differs ? difference("orders") : nil)
+        #expect(record["b"].tally == RowRecord.Tally() && record["b"].differs == differs && record["b"].hadFilter == differs)
+    }
+
+    @Test func `only a bounded number of tables with a temporary cause are retried`() {
+        var tally = RowRecord.Tally()
+        tally.addUnproven(difference("old").table, because: "its engine is MyISAM", isTemporary: false)
+        for number in 0..<30 { tally.addUnproven(difference("t\(number)").table, because: "reads on b time out", isTemporary: true) }
+        #expect(tally.retries.map(\.table) == (0..<RowRecord.maxListed).map { "t\($0)" } && tally.unproven.count == 31)
+    }
+
     @Test func `a replica whose connection keeps failing leaves the pass, unless the pass moves on`() {
         _ = decide(at: 0, "b")
         schedule.recordTrouble(at: "b", in: record, at: 1)
@@ -87,7 +141,7 @@ import Testing
 
     @Test func `the record lists a bounded number of tables, and only a whole pass clears the others`() {
         _ = decide(at: 0, "b")
-        record["b"].accepted = [difference("accepted").table]
+        record["b"].accepted = [difference("accepted")]
         for table in ["accepted"] + (0...RowRecord.maxListed).map({ "t\($0)" }) { record.add(difference(table), at: "b") }
         #expect(record["b"].differences.map(\.table.table) == (0..<RowRecord.maxListed).map { "t\($0)" } && record["b"].hasUnlisted)
         for listed in record["b"].differences { record.clear(listed.table, at: "b") }

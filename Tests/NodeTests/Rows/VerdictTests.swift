@@ -3,7 +3,8 @@ import Testing
 @testable import NodeRows
 
 @Suite struct VerdictTests {
-    /// The primary, the replica and the primary again, with `-` for no row; what the log shows; and the verdict.
+    /// Each scenario has three reads, the log's evidence, and the expected verdict. The letters are the row's versions on the primary, on
+    /// the replica, and on the primary again; `-` means that the row does not exist.
     static let scenarios: [(String, LogEvidence.Trace, Verdict)] = [
         ("aaa", .untouched, .equal),
         ("---", .untouched, .equal),
@@ -14,14 +15,14 @@ import Testing
         ("aba", .untouched, .differs(.changed)),
         ("a-a", .untouched, .differs(.missing)),
         ("-a-", .untouched, .differs(.extra)),
-        // A value changes and changes back, or a row comes and goes.
+        // A value changes and changes back, or a row is inserted and deleted.
         ("aba", .touched, .undecided),
         ("-a-", .touched, .undecided),
         ("aba", .rewritten, .equal),
-        // A counter that never stands still.
+        // A counter that changes all the time.
         ("abc", .rewritten, .equal),
         ("abc", .touched, .undecided),
-        // Two cascades, which the log lacks.
+        // Two cascades change the row, and cascades are not logged.
         ("ab-", .untouched, .undecided),
     ]
 
@@ -30,12 +31,19 @@ import Testing
         return Verdict(first: rows[0], replica: rows[1], second: rows[2], trace: trace, isStrict: isStrict)
     }
 
-    @Test(arguments: scenarios) func `a row differs only if it stood still`(reads: String, trace: LogEvidence.Trace, expected: Verdict) {
+    @Test(arguments: scenarios) func `a row differs only if it has not changed during the round`(
+        reads: String, trace: LogEvidence.Trace, expected: Verdict
+    ) {
         #expect(verdict(reads, trace) == expected)
     }
 
     @Test func `a whole row in the log proves nothing about a replica that skips errors`() {
         #expect(verdict("a-b", .rewritten, isStrict: false) == .undecided)
+    }
+
+    @Test(arguments: ["float", "double"]) func `negative zero is hashed like zero, because a SQL dump loses its sign`(type: String) {
+        let column = ComparedColumn(["x", type, type, "", "", "0", "YES", ""], place: 0)
+        #expect(column.hashed == "IF(`x` = 0, '0', IFNULL(CONCAT(`x`), 'N'))")
     }
 
     private func match(_ one: String?, _ other: String?) -> Bool {
@@ -57,7 +65,7 @@ import Testing
         ("[0.5]", "[0.5, 0.5]"),
         ("[18446744073709551615]", "[18446744073709551614]"), (#"["2.50"]"#, #"["2.5"]"#), (#"["\"", "1.50"]"#, #"["\"", "1.5"]"#),
         ("null", nil as String?),
-    ]) func `all else in JSON counts`(one: String, other: String?) {
+    ]) func `any other difference in JSON counts`(one: String, other: String?) {
         #expect(match(one, one) && !match(one, other))
     }
 }

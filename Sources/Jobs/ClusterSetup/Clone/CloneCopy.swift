@@ -68,11 +68,6 @@ package struct CloneCopy {
         return nil
     }
 
-    /// Whether the copy that was begun for a server comes from this `host:port`.
-    static func isBegun(at recipient: ObservedServer, from address: String) -> Bool {
-        recipient.persisted?[marker]?.hasPrefix("\(address),") == true
-    }
-
     static func state(at session: MySQLSession) throws(ClientError) -> State {
         let rows: ResultSet
         do throws(ClientError) {

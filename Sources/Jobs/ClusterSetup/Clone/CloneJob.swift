@@ -8,7 +8,8 @@ import NodeBase
 
 /// `servers add --clone`: gives a server a copy of another one's data, and registers it.
 package struct CloneJob: PlannedJob {
-    private static let maintenanceReason = "it gets a copy of the data"
+    /// It must differ from the reason of release 0.8.0, by which the nodes recognize a client that does not check the rows' marks.
+    private static let maintenanceReason = "it is being cloned"
 
     private var join: ServerJoin
     private var copy: CloneCopy
@@ -47,7 +48,7 @@ package struct CloneJob: PlannedJob {
         let (found, state, status) = try await checkedRecipient()
         replicaTLS = status.tlsSettings.replicas
         let primary = fromPrimary ? try await client.call(API.servers).primary.address : nil
-        let mayGoOn = !fromPrimary || CloneCopy.isBegun(at: found.facts, from: primary ?? "")
+        let mayGoOn = !fromPrimary || found.facts.isCloned(from: primary ?? "")
         let isHarmless = state == .complete(isUntouched: false) && mayGoOn ? try await join.acceptsCopy() : false
         switch state {
         case .complete(isUntouched: true) where mayGoOn, .complete where isHarmless, .copying where mayGoOn:

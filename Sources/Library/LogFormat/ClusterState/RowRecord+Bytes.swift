@@ -40,7 +40,7 @@ extension RowRecord {
 extension RowRecord.Result {
     private enum Tag {
         static let serverUUID: UInt16 = 1, comparedAt: UInt16 = 2, difference: UInt16 = 3, hasUnlisted: UInt16 = 4, accepted: UInt16 = 5
-        static let hadFilter: UInt16 = 6, unlisted: UInt16 = 7, unproven: UInt16 = 8, missingObjects: UInt16 = 9
+        static let hadFilter: UInt16 = 6, unlisted: UInt16 = 7, unproven: UInt16 = 8, missingObjects: UInt16 = 9, retry: UInt16 = 10
     }
 
     fileprivate func encoded(of serverUUID: String) -> [UInt8] {
@@ -49,11 +49,12 @@ extension RowRecord.Result {
         writer.field(Tag.comparedAt, comparedAt)
         for difference in differences { writer.field(Tag.difference, difference.encoded()) }
         if hasUnlisted { writer.field(Tag.hasUnlisted, true) }
-        for table in accepted { writer.field(Tag.accepted, table.encoded()) }
+        for difference in accepted { writer.field(Tag.accepted, difference.encoded()) }
         if hadFilter { writer.field(Tag.hadFilter, true) }
         if tally.unlisted > 0 { writer.field(Tag.unlisted, tally.unlisted) }
         if tally.unproven.count > 0 { writer.field(Tag.unproven, tally.unproven.encoded()) }
         if tally.missingObjects.count > 0 { writer.field(Tag.missingObjects, tally.missingObjects.encoded()) }
+        for table in tally.retries { writer.field(Tag.retry, table.encoded()) }
         return writer.bytes
     }
 
@@ -66,10 +67,11 @@ extension RowRecord.Result {
             case Tag.comparedAt: result.comparedAt = try fields.integer(value)
             case Tag.difference: result.differences.append(try RowRecord.Difference(decoding: value))
             case Tag.hasUnlisted: result.hasUnlisted = try fields.integer(value) != 0
-            case Tag.accepted: result.accepted.append(try TableName(decoding: value))
+            case Tag.accepted: result.accepted.append(try RowRecord.Difference(decoding: value))
             case Tag.hadFilter: result.hadFilter = try fields.integer(value) != 0
             case Tag.unlisted: result.tally.unlisted = try fields.integer(value)
             case Tag.unproven: result.tally.unproven = try RowRecord.Remarks(decoding: value)
+            case Tag.retry: result.tally.retries.append(try TableName(decoding: value))
             case Tag.missingObjects: result.tally.missingObjects = try RowRecord.Remarks(decoding: value)
             default: throw fields.unknownField()
             }

@@ -4,6 +4,8 @@ import Common
 extension RowRecord {
     /// Why a server has ``Result/hadFilter``, as a clause.
     package static let filterClause: String = "it may be missing rows, because it was seen with a replication filter"
+    /// Why a server with ``Result/mayHideUnlisted`` is marked, as a clause.
+    package static let hiddenClause: String = "more tables differed than were listed, and an unproven table may be one of them"
 
     /// Whether a server counts as compared, or is in the present pass.
     package func hasComparison(of serverUUID: String) -> Bool { self[serverUUID].comparedAt != nil || pass?.servers[serverUUID] != nil }
@@ -19,12 +21,26 @@ extension RowRecord {
         discardComparison(of: serverUUID)
         self[serverUUID].hadFilter = true
     }
+
+    /// Replaces the result of a server that was cloned. The clone gets the marks of its donor, because it lacks the same rows. Without
+    /// them, it would count as proof that the donor is repaired.
+    package mutating func recordClone(_ serverUUID: String, of donor: RegisteredServer) {
+        let marks = self[donor.serverUUID]
+        forget(serverUUID)
+        (self[serverUUID].hasUnlisted, self[serverUUID].hadFilter) = (marks.hasUnlisted, marks.hadFilter)
+        self[serverUUID].differences = marks.differences.map { difference in
+            var inherited = difference
+            inherited.summary = "it differed on the clone donor \(donor.name)"
+            return inherited
+        }
+    }
 }
 
 extension RowRecord.Result {
     /// Why the server is marked, as clauses for people; empty if it is not marked.
     package var findings: [String] {
-        differences.map { "\($0.table.plain): \($0.summary)" } + (hasUnlisted ? ["more tables differ than are listed"] : [])
+        let unlisted = mayHideUnlisted ? RowRecord.hiddenClause : "more tables differ than are listed"
+        return differences.map { "\($0.table.plain): \($0.summary)" } + (hasUnlisted ? [unlisted] : [])
             + (hadFilter ? [RowRecord.filterClause] : [])
     }
 }
@@ -52,10 +68,10 @@ extension ClusterSettings {
             new.hasUnlisted = false
             if old.differs { failover.rows.requestPass() }
         } else {
-            new.accepted += old.differences.map(\.table).filter { !old.accepted.contains($0) }
+            new.accepted += old.differences.map { RowRecord.Difference(table: $0.table, summary: $0.summary, rowCount: $0.rowCount) }
             guard new.accepted.count <= RowRecord.maxAccepted else { throw .tooManyTables }
-            // A pass lists the other tables, so that the operator sees them, too. Without passes, the mark could never be cleared.
-            new.hasUnlisted = old.hasUnlisted && failover.rows.policy.isOn
+            // A pass lists the other tables, so that the operator sees them, too. If no pass can, the mark could never be cleared.
+            new.hasUnlisted = old.hasUnlisted && !old.mayHideUnlisted && failover.rows.policy.isOn
             if new.hasUnlisted { failover.rows.isPassRequested = true }
         }
         failover.rows[server.serverUUID] = new

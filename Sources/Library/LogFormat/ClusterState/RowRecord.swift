@@ -29,7 +29,7 @@ package struct RowRecord: Hashable, Sendable {
     /// A table that is proved to differ from the primary's.
     package struct Difference: Hashable, Sendable {
         package var table: TableName
-        /// For people, without keys or values: "3 rows are missing".
+        /// How the table differs, such as "3 missing rows". It has no keys or values, because the alert shows it.
         package var summary: String
         /// The number of rows that were found to differ; 0 if the table or a column is missing, or if the table has no key.
         package var rowCount: UInt64
@@ -41,6 +41,14 @@ package struct RowRecord: Hashable, Sendable {
         package init(table: TableName, summary: String, rowCount: UInt64 = 0, fingerprint: UInt64 = 0, sealedKeys: [UInt8] = []) {
             (self.table, self.summary, self.rowCount) = (table, summary, rowCount)
             (self.fingerprint, self.sealedKeys) = (fingerprint, sealedKeys)
+        }
+
+        /// Whether a later finding in the same table shows no more damage than this one.
+        ///
+        /// Replication can repair a differing row or change its key, so the keys and the fingerprint may change without new damage.
+        /// The number of differing rows grows only if more rows are damaged.
+        package func covers(_ later: Difference) -> Bool {
+            later.rowCount > 0 ? later.rowCount <= rowCount : later.summary == summary
         }
     }
 
@@ -59,6 +67,12 @@ package struct RowRecord: Hashable, Sendable {
             count += 1
             if lines.count < RowRecord.maxListed { lines.append(String(decoding: line.utf8.prefix(Self.maxLineBytes), as: UTF8.self)) }
         }
+
+        /// Takes back the remark about a table, which may be one of those that are only counted.
+        package mutating func remove(about table: TableName) {
+            count -= min(count, 1)
+            if let index = lines.firstIndex(where: { $0.hasPrefix("\(table.plain): ") }) { lines.remove(at: index) }
+        }
     }
 
     /// What a pass has found at one server, apart from the listed differences.
@@ -67,6 +81,8 @@ package struct RowRecord: Hashable, Sendable {
         package var unlisted: UInt64 = 0
         /// The tables that could not be compared in full: "shop.log: it is large and has no usable key".
         package var unproven: Remarks = Remarks()
+        /// The unproven tables whose reads timed out, at most ``RowRecord/maxListed``. They are compared again before the next pass.
+        package var retries: [TableName] = []
         /// Objects without rows that the server lacks: "trigger shop.audit".
         package var missingObjects: Remarks = Remarks()
 
@@ -83,8 +99,9 @@ package struct RowRecord: Hashable, Sendable {
         package var differences: [Difference] = []
         /// Whether more tables differ than ``differences`` has room for. Only a whole pass can show that they are repaired.
         package var hasUnlisted: Bool = false
-        /// The tables whose differences an operator has accepted. A table leaves the list when a pass finds it equal.
-        package var accepted: [TableName] = []
+        /// The differences that an operator has accepted, without keys. A table leaves the list when a pass finds it equal, or finds more
+        /// damage in it.
+        package var accepted: [Difference] = []
         /// Whether the server was seen with a replication filter, so that it may have GTIDs without their rows.
         package var hadFilter: Bool = false
 
@@ -94,6 +111,11 @@ package struct RowRecord: Hashable, Sendable {
         package var differs: Bool { !differences.isEmpty || hasUnlisted }
         /// Whether the server is known or likely to lack rows.
         package var isMarked: Bool { differs || hadFilter }
+        /// Whether the last pass has found no unlisted table, but could not prove all tables equal. Another pass would not list more.
+        package var mayHideUnlisted: Bool { hasUnlisted && tally.unlisted == 0 && tally.unproven.count > 0 }
+
+        /// Whether an operator has accepted a difference in a table.
+        package func accepts(_ table: TableName) -> Bool { accepted.contains { $0.table == table } }
     }
 
     /// A comparison of all tables that has not ended yet.

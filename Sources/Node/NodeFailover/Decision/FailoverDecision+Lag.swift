@@ -87,8 +87,9 @@ extension FailoverDecision {
         // A crash is detected before the timeout only if a candidate has caught up.
         let detection = policy.crashMilliseconds.map { min(timeout, max(Double($0) / 1000, shortest)) } ?? timeout
         // A candidate that has caught up replaces a chosen server that has not.
+        let waitsForComplete = !differs(name) && mayCatchUp(anyCompleteOf: replacements.map(\.name), within: Self.differingTimeout)
         func takeover(by server: RegisteredServer) -> Double {
-            let wait = differs(server.name) && !differs(name) ? Self.differingTimeout : ChoiceRules.timeout
+            let wait = differs(server.name) && waitsForComplete ? Self.differingTimeout : ChoiceRules.timeout
             let seconds = view[server.name].progress.catchUp.seconds ?? (server.name == name ? own : .infinity)
             return max(seconds, detection + wait)
         }

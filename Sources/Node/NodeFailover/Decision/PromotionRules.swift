@@ -35,7 +35,7 @@ struct PromotionRules: ServerRuleList {
 
     /// The other candidates that are worth changing to. A server that the application could not use, for example at `max_connections`,
     /// would not end the outage. Such a server counts only if the chosen server is unusable, too, or lags far behind. A server whose rows
-    /// differ counts only after ``FailoverDecision/differingTimeout``.
+    /// differ counts only as ``FailoverDecision/substitutes(for:among:)`` allows.
     private var alternatives: [String] {
         let substitutes = decision.substitutes(for: name, among: others)
         guard decision.reasonForNoClients(at: name) == nil, decision.isNear(name) else { return substitutes }

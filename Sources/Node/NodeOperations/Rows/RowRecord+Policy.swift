@@ -9,7 +9,7 @@ extension RowRecord {
         policy = new
         for uuid in results.keys {
             self[uuid].differences.removeAll { new.skips($0.table) }
-            self[uuid].accepted.removeAll(where: new.skips)
+            self[uuid].accepted.removeAll { new.skips($0.table) }
         }
         guard new.isOn else { return (pass, isPassRequested) = (nil, false) }
         let (wasSkipped, isSkipped) = (Set(old.skip), Set(new.skip))
@@ -25,5 +25,13 @@ extension RowRecord {
     mutating func compareAllAgain() {
         for uuid in results.keys { discardComparison(of: uuid) }
         if policy.isOn { requestPass() }
+    }
+}
+
+extension ClusterSettings {
+    /// Discards the comparisons that a suspect server's crash has made worthless. The next pass shows which rows it has lost.
+    mutating func discardComparisons(afterCrashOf server: RegisteredServer) {
+        failover.rows.discardComparison(of: server.serverUUID)
+        if failover.openPrimary?.name == server.name, featureLevel >= .nine { failover.rows.compareAllAgain() }
     }
 }

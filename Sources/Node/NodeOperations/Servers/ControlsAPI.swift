@@ -88,6 +88,7 @@ extension FailoverSettings {
         }
         guard primary != nil else { throw .noServers }
         if let name = request.server, self[name] == nil { throw .unknownServer(name) }
+        try checkClone(announcedBy: request)
         let server = request.server ?? ""
         if let present = maintenance(of: server, at: now), present.until > now + seconds, present.author != Self.word(author) {
             throw AdminError(

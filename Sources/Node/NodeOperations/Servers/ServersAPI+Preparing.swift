@@ -49,10 +49,7 @@ extension ServersAPI: HandoverBackend {
         let settings = committed.snapshot.state.settings
         let role = role(of: admission, inventory.facts, isCopy: isCopy, asReplica: preparation.asReplica == true, settings.failover)
         if role == .copy { admission.forgetPredecessor() }
-        // kingbus-ctl 0.8.0 does not know the marks, and prefers a replica that is not the next primary.
-        if preparation.donor == true, role == .replica, settings.failover.rows[inventory.facts.serverUUID].isMarked {
-            throw .notAdded(.noDonor, "\(name) may lack rows, so it is no donor", hint: "Clone with --from-primary.")
-        }
+        if preparation.donor == true, role == .replica { try settings.failover.checkDonor(name, serverUUID: inventory.facts.serverUUID) }
         // A copy without a model gets no record of its former settings.
         let isReversible = role != .copy || settings.model(for: admission.server) != nil
         let takeover = Takeover(
@@ -110,7 +107,7 @@ extension ServersAPI: HandoverBackend {
             settings.failover[name].map { $0.standing != .member || !$0.unchecked.isEmpty || settings.failover.isUncompared($0.serverUUID) }
             == true
         if role == .copy, inventory.facts.hasUnfinishedCopy, isRefused {
-            try await replace(with: admission.server, keepsMaintenance: true)
+            try await replace(with: admission.server, inventory.facts, keepsMaintenance: true)
         }
         do throws(NodeError) { answer.failure = try await failover.perform(takeover, at: admission.server) } catch {
             throw .notAdded(
@@ -118,7 +115,7 @@ extension ServersAPI: HandoverBackend {
                 hint: "If the server cannot reach the Kingbus nodes, check the network and the nodes' --mysql-advertise. "
                     + "If it uses SOURCE_SSL_CA, that file must contain the nodes' CA.")
         }
-        if role == .copy { try await replace(with: admission.server) }
+        if role == .copy { try await replace(with: admission.server, inventory.facts) }
         // A dump that began without the plugin cannot acknowledge commits.
         if role == .primary { upstream.checkServerInUse() }
         return answer
@@ -319,14 +316,14 @@ extension ServersAPI: HandoverBackend {
     }
 
     /// Registers a copy in one entry with the removal of its predecessor, whose standing and marks end with that.
-    private func replace(with server: RegisteredServer, keepsMaintenance: Bool = false) async throws(AdminError) {
+    private func replace(with server: RegisteredServer, _ facts: ObservedServer, keepsMaintenance: Bool = false) async throws(AdminError) {
         try await proposer.change { settings in
             let maintenance = settings.failover.maintenance(of: server.name, at: UnixTime.now.seconds)
             guard settings.failover.servers.count > 1 || settings.failover[server.name] == nil, settings.unregister(server.name) else {
                 throw AdminError.isPrimary(server.name)
             }
             settings.register(server, at: UnixTime.now.seconds)
-            settings.failover.rows.forget(server.serverUUID)
+            settings.failover.recordClone(server, facts)
             _ = settings.recordComparison(of: server.name)
             if keepsMaintenance, let maintenance { settings.failover.begin(maintenance) }
         }

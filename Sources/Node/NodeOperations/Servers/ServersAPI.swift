@@ -145,7 +145,7 @@ struct ServersAPI: ServersBackend {
                 try await acceptRows(of: server, shown: shown)
                 return serversAnswer()
             }
-            try requireNoFilterMark(at: server)
+            try committed.snapshot.state.settings.failover.requireNoFilterMark(at: server)
         }
         // Its clients could commit more before the rollback than the operator has agreed to discard.
         if [.member, .held].contains(server.standing), committed.snapshot.state.settings.failover.primary?.server != name {
@@ -194,11 +194,7 @@ struct ServersAPI: ServersBackend {
                 hint: "Try again once this error is resolved, or re-clone the server with kingbus-ctl servers add --clone.")
         }
         try await proposer.commitStep(of: failover) { settings in
-            // The next pass shows what it has lost.
-            settings.failover.rows.discardComparison(of: server.serverUUID)
-            if settings.failover.openPrimary?.name == server.name, settings.featureLevel >= .nine {
-                settings.failover.rows.compareAllAgain()
-            }
+            settings.discardComparisons(afterCrashOf: server)
             return settings.changeDurability(of: server.name, from: .suspect, to: durability)
         }
     }

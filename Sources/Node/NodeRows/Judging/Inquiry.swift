@@ -22,10 +22,13 @@ struct Inquiry {
         let key: RowKey
         let origin: Origin
         var rounds = 0
+
+        /// The memory that a round needs for it. Besides the key, that is mostly its three versions of the row.
+        var byteCount: Int { key.byteCount + 384 }
     }
 
-    /// The most keys of a round.
-    static let maxDoubts: Int = 10_000
+    /// The limit for the doubts of a round: about 9,000 integer keys. The scan pauses while this much is not settled.
+    static let maxDoubtBytes: Int = 4 << 20
     /// More differences in one table would not change what an operator does.
     static let maxDifferences: Int = 100
     private static let maxRounds = 3
@@ -43,6 +46,10 @@ struct Inquiry {
     private(set) var differences: [Difference] = []
     /// Why some doubts could not be settled, as a clause; nil if all could.
     private(set) var unproven: String?
+    /// Whether some of those were given up after a timeout.
+    private(set) var hasTimedOut = false
+    /// The memory of the doubts that are not settled.
+    private(set) var doubtBytes = 0
 
     /// - Parameter known: the differences that an earlier inquiry about the same keys has found.
     init(about subject: Round.Subject, _ parties: Round.Parties, known: [Difference] = []) {
@@ -50,13 +57,17 @@ struct Inquiry {
     }
 
     var doubtCount: Int { asked.count + waiting.count }
+    /// The number of doubts in the running round.
+    var askedCount: Int { asked.count }
     var isFull: Bool { differences.count >= Self.maxDifferences }
     /// The origin of the first doubt that is not settled. Doubts that are asked again stay at the front.
     var oldestOrigin: Origin? { (asked.first ?? waiting.first)?.origin }
 
     mutating func add(_ keys: [RowKey], from origin: Origin = Origin()) {
         if waiting.isEmpty { dueAt = .inMilliseconds(Self.collectMilliseconds) }
-        waiting += keys.map { Doubt(key: $0, origin: origin) }
+        let doubts = keys.map { Doubt(key: $0, origin: origin) }
+        waiting += doubts
+        doubtBytes = doubts.reduce(doubtBytes) { $0 + $1.byteCount }
     }
 
     /// Takes a step, and returns false if there is none to take now.
@@ -65,7 +76,12 @@ struct Inquiry {
     mutating func advance(expectsMore: Bool = false) throws(ComparisonFailure) -> Bool {
         if round == nil {
             guard !waiting.isEmpty, !expectsMore || waiting.count >= Self.maxDifferences || .now >= dueAt else { return false }
-            asked = Array(waiting.prefix(Self.maxDoubts))
+            var byteCount = 0
+            for doubt in waiting {
+                guard byteCount < Self.maxDoubtBytes else { break }
+                byteCount += doubt.byteCount
+                asked.append(doubt)
+            }
             waiting.removeFirst(asked.count)
             round = Round(about: asked.map(\.key), of: subject, parties)
         }
@@ -78,17 +94,19 @@ struct Inquiry {
             endRound(undecided: Set(judged.filter { $0.verdict == .undecided }.map(\.key)), because: "some rows change too often")
         } catch {
             switch error {
-            case .slow, .warned: endRound(undecided: Set(round?.keys ?? []), because: error.cause.reason)
+            case .slow: endRound(undecided: Set(round?.keys ?? []), because: error.cause.reason, isTimeout: true)
+            case .warned: endRound(undecided: Set(round?.keys ?? []), because: error.cause.reason)
             case .unreadable, .lost: throw error
             }
         }
         return true
     }
 
-    private mutating func endRound(undecided: Set<RowKey>, because reason: String) {
+    private mutating func endRound(undecided: Set<RowKey>, because reason: String, isTimeout: Bool = false) {
         var again = asked.filter { undecided.contains($0.key) }
         for index in again.indices { again[index].rounds += 1 }
-        if again.contains(where: { $0.rounds >= Self.maxRounds }) { unproven = reason }
+        if again.contains(where: { $0.rounds >= Self.maxRounds }) { (unproven, hasTimedOut) = (reason, hasTimedOut || isTimeout) }
         (waiting, asked, round) = (isFull ? [] : again.filter { $0.rounds < Self.maxRounds } + waiting, [], nil)
+        doubtBytes = waiting.reduce(0) { $0 + $1.byteCount }
     }
 }

@@ -19,6 +19,11 @@ final class ComparisonPass {
         var unequal: [String: String] = [:]
         /// The work before that table.
         var tableCount: UInt64 = 0, rowCount: UInt64 = 0
+
+        /// Whether two cursors continue at the same row. The counts also grow if rows are read again.
+        func hasPlace(of other: Cursor) -> Bool {
+            (isAtRows, database, table) == (other.isAtRows, other.database, other.table) && position == other.position
+        }
     }
 
     /// A cursor, and the findings before it by `server_uuid`.
@@ -78,7 +83,7 @@ final class ComparisonPass {
     ///
     /// - Throws: ``ComparisonFailure`` or ``FindingWriter/Refused``.
     func advance() throws -> Bool {
-        let mayScan = tables.reduce(0) { $0 + $1.doubtCount } < Inquiry.maxDoubts
+        let mayScan = tables.reduce(0) { $0 + $1.doubtBytes } < Inquiry.maxDoubtBytes
         var hasWorked = false
         for work in open where !hasWorked {
             switch work {
@@ -202,12 +207,13 @@ final class ComparisonPass {
             }
             let record = writer.record
             if !isReference {
-                tally.unproven.append("\(table.plain): the primary may be missing rows in it")
-            } else if record[server].hasUnlisted, !record.lists(table, at: server), !record[server].accepted.contains(table) {
+                tally.addUnproven(table, because: "the primary may be missing rows in it", isTemporary: false)
+            } else if record[server].hasUnlisted, !record.lists(table, at: server), !record[server].accepts(table) {
                 tally.unlisted += 1
             }
         } else if let reason = finding.unproven ?? earlier {
-            tally.unproven.append("\(table.plain): \(reason)")
+            // The cursor does not store whether the reads before an interruption have timed out.
+            tally.addUnproven(table, because: reason, isTemporary: finding.hasTimedOut || finding.unproven == nil)
         } else if isReference {
             try commit(about: server) { $0.clear(table, at: server) }
         }

@@ -5,6 +5,8 @@ import NodeBase
 /// Finds out whether the listed differences are repaired. It judges a table's stored keys, and scans the table only once they agree.
 ///
 /// A table that the primary no longer has may have been renamed, with its gap. So its difference stays until a whole pass has read all tables.
+///
+/// It also compares the tables again whose reads timed out in the last pass, so that a lock does not leave them unproven for a week.
 final class RepairCheck {
     /// A table of the server with a `server_uuid`.
     struct Subject: Hashable {
@@ -14,14 +16,18 @@ final class RepairCheck {
 
     private struct Item {
         let subject: Subject
-        /// Nil for an accepted table, which is only forgotten once it is gone.
+        /// Nil for a retry, and for an accepted table, which is only forgotten once it is gone.
         let difference: RowRecord.Difference?
         /// The replicas that are compared with the primary to check it.
         let replicas: [Round.Parties]
+        /// Whether the table is one of the server's ``RowRecord/Tally/retries``.
+        var isRetry = false
     }
 
     /// A scan that has not cleared its table is repeated after so many times its duration, unless it has found other keys to watch.
     private static let restFactor = 10.0
+    /// The shortest rest of a table whose reads have timed out again. Some tables can never be read in time.
+    private static let retryMilliseconds: UInt64 = 3_600_000
 
     /// Whether the present pass waits for this check, and has read nothing yet.
     let precedesPass: Bool
@@ -44,14 +50,18 @@ final class RepairCheck {
             for difference in record[server].differences where !record.mayDiffer(primary.serverUUID, in: difference.table) {
                 all.append(Item(subject: Subject(server: server, table: difference.table), difference: difference, replicas: [parties]))
             }
-            for table in precedesPass ? record[server].accepted : [] {
-                all.append(Item(subject: Subject(server: server, table: table), difference: nil, replicas: []))
+            for accepted in precedesPass ? record[server].accepted : [] {
+                all.append(Item(subject: Subject(server: server, table: accepted.table), difference: nil, replicas: []))
+            }
+            for table in precedesPass ? [] : record[server].tally.retries
+            where !record.mayDiffer(primary.serverUUID, in: table) && !record.lists(table, at: server) && !record.policy.skips(table) {
+                all.append(Item(subject: Subject(server: server, table: table), difference: nil, replicas: [parties], isRetry: true))
             }
         }
         // A primary that was promoted with a difference is repaired once it agrees with every server that had the right rows.
         for difference in record[primary.serverUUID].differences {
             let table = difference.table
-            let witnesses = replicas.filter { !record.mayDiffer($0.key, in: table) && !record[$0.key].accepted.contains(table) }
+            let witnesses = replicas.filter { !record.mayDiffer($0.key, in: table) && !record[$0.key].accepts(table) }
             let present = witnesses.values.compactMap(\.self)
             guard !present.isEmpty, present.count == witnesses.count else { continue }
             all.append(Item(subject: Subject(server: primary.serverUUID, table: table), difference: difference, replicas: present))
@@ -77,19 +87,39 @@ final class RepairCheck {
         let keys: TableFinding.Keys? = item.difference.flatMap { writer.sealer.openRowKeys($0.sealedKeys) }
         guard let (table, startedAt) = current else {
             // The pass is about to scan a table that rests.
-            let isScanned = item.difference != nil && resting[item.subject] == nil
+            let isScanned = item.isRetry || item.difference != nil && resting[item.subject] == nil
             let goal: TableComparison.Goal = isScanned ? .repair(keys: keys) : .definitions
             current = (TableComparison(of: item.subject.table, goal, primary: primary, replicas: isScanned ? item.replicas : []), .now)
             return true
         }
-        guard table.isDone else { return try table.advance(mayScan: table.doubtCount < Inquiry.maxDoubts) }
+        guard table.isDone else { return try table.advance(mayScan: table.doubtBytes < Inquiry.maxDoubtBytes) }
         (current, items) = (nil, items.dropFirst())
-        if table.isGone {
+        let rest = UInt64(MonotonicTime.now.seconds(since: startedAt) * Self.restFactor * 1000)
+        if item.isRetry {
+            if try !recordRetry(table, at: item.subject.server) {
+                resting[item.subject] = .inMilliseconds(max(rest, Self.retryMilliseconds))
+            }
+        } else if table.isGone {
             try recordGone(item, isKnown: keys?.goneAfterPass != nil)
         } else if let difference = item.difference, !table.isUnrepaired, !table.findings.isEmpty,
             try !record(table, at: item.subject.server, replacing: difference)
         {
-            resting[item.subject] = .inMilliseconds(UInt64(MonotonicTime.now.seconds(since: startedAt) * Self.restFactor * 1000))
+            resting[item.subject] = .inMilliseconds(rest)
+        }
+        return true
+    }
+
+    /// Records what the retry of a table has found, and returns false if its reads have timed out again.
+    private func recordRetry(_ table: TableComparison, at server: String) throws(FindingWriter.Refused) -> Bool {
+        guard let finding = table.findings.first?.finding, finding.differs || !finding.hasTimedOut else { return false }
+        let (name, primary) = (table.name, primary.serverUUID)
+        let isProved = !table.isGone && (finding.differs || finding.unproven == nil)
+        let difference = finding.differs ? writer.difference(of: finding, in: name, isComplete: !finding.hasTimedOut) : nil
+        try writer.commit(about: server) { record in
+            if isProved { record.endRetry(of: name, at: server, primary: primary, with: difference) }
+            // Otherwise the table stays unproven until the next pass.
+            record[server].tally.retries.removeAll { $0 == name }
+            return true
         }
         return true
     }
@@ -99,7 +129,7 @@ final class RepairCheck {
         let (server, table, precedesPass) = (item.subject.server, item.subject.table, precedesPass)
         guard var difference = item.difference else {
             return try writer.commit(about: server) { record in
-                record[server].accepted.removeAll { $0 == table }
+                record[server].accepted.removeAll { $0.table == table }
                 return true
             }
         }

@@ -62,6 +62,7 @@ final class TableComparison {
 
     var isDone: Bool { stage == .done }
     var doubtCount: Int { sides.reduce(0) { $0 + ($1.inquiry?.doubtCount ?? 0) } }
+    var doubtBytes: Int { sides.reduce(0) { $0 + ($1.inquiry?.doubtBytes ?? 0) } }
     /// By the replica's `server_uuid`.
     var findings: [(serverUUID: String, finding: TableFinding)] { sides.map { ($0.parties.replica.serverUUID, $0.finding) } }
 
@@ -190,6 +191,7 @@ final class TableComparison {
 
     private func recordRows(at index: Int) {
         guard let inquiry = sides[index].inquiry else { return }
+        if inquiry.hasTimedOut { sides[index].finding.hasTimedOut = true }
         guard sides[index].finding.key == nil else {
             sides[index].finding.rows = inquiry.differences
             if let reason = inquiry.unproven { sides[index].finding.unproven = reason }
@@ -246,6 +248,7 @@ final class TableComparison {
         let (server, reason) = failure.cause
         for index in active where isLasting && [primary.name, sides[index].parties.replica.name].contains(server) {
             end(index, unproven: reason)
+            if case .slow = failure { sides[index].finding.hasTimedOut = true }
         }
         reload()
     }

@@ -25,6 +25,8 @@ struct TableFinding {
     var key: TableKey?
     /// Why some rows or columns could not be compared, as a clause.
     var unproven: String?
+    /// Whether reads have timed out until they were given up, as they do while the table is locked.
+    var hasTimedOut = false
 
     var differs: Bool { flaw != nil || !rows.isEmpty }
 

@@ -4,7 +4,7 @@ import MySQLWire
 
 /// Why a step of the comparison has failed. It is never evidence of a difference.
 enum ComparisonFailure: Error {
-    /// A statement has timed out, or has waited for a lock. A smaller or later one may succeed.
+    /// A statement has timed out, has waited for a lock, or has returned too many bytes. A smaller or later one may succeed.
     case slow(server: String)
     /// The server has warned about a statement, so some value may be missing in its response. The reason is a clause without values.
     case warned(server: String, reason: String)

@@ -3,6 +3,11 @@ import Common
 /// The values of a ``TableKey`` in one row, as text. Strings are in hexadecimal, so that keys are matched by their bytes.
 typealias RowKey = [String]
 
+extension RowKey {
+    /// About how much memory it takes, with the headers of the array and its strings.
+    var byteCount: Int { reduce(32) { $0 + 32 + $1.utf8.count } }
+}
+
 /// The unique index by which a table is read in chunks, and the SQL for its ranges.
 struct TableKey: Hashable {
     struct Part: Hashable {

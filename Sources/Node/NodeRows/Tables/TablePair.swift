@@ -44,12 +44,17 @@ struct TablePair: Hashable {
     }
 
     /// The keys of the first rows in a range, each followed by the row's hash.
+    ///
+    /// - Throws: ``ComparisonFailure/slow(server:)`` if they exceed the limit of a ``KeyListing``, so that a smaller range is read.
     func list(by key: TableKey, where condition: String, limit: Int, at server: ComparedServer, isPrimary: Bool)
         throws(ComparisonFailure) -> [[String]]
     {
-        try server.texts(
+        var listing = KeyListing()
+        try server.read(
             "SELECT \(key.selection), \(hash) FROM \(source(isPrimary: isPrimary)) WHERE \(condition) ORDER BY \(key.order()) LIMIT \(limit)"
-        )
+        ) { listing.append($0.map(\.text)) }
+        guard let rows = listing.rows else { throw .slow(server: server.name) }
+        return rows
     }
 
     /// The rows that a server has with some keys, from one query.
@@ -68,5 +73,20 @@ struct TablePair: Hashable {
             found[row.prefix(key.parts.count).map(\.text)] = RowVersion(hash: values.first?.text ?? "", documents: values.dropFirst())
         }
         return found
+    }
+}
+
+/// Collects the keys and hashes of a chunk as they arrive, up to a limit in bytes.
+struct KeyListing {
+    /// The listing of the smallest chunk always fits: it has about 1,000 keys of at most 3,072 bytes, in hexadecimal.
+    static let maxBytes: Int = 8 << 20
+
+    /// Nil once the limit is exceeded.
+    private(set) var rows: [[String]]? = []
+    private var byteCount = 0
+
+    mutating func append(_ row: [String]) {
+        byteCount += row.byteCount
+        if byteCount > Self.maxBytes { rows = nil } else { rows?.append(row) }
     }
 }

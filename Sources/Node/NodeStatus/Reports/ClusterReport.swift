@@ -74,6 +74,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     package var encryption: ReportedEncryption?
     /// Only from a leader that works on a pass of the row comparison.
     var rowPass: ReportedPass?
+    /// Only from a leader; see ``RowComparison/stalls``.
+    var rowStalls: [String: String]?
 
     /// Whether the node cannot poll a registered server, because its secret file lacks the secret that decrypts the server's password.
     func cannotPoll(_ server: String) -> Bool { secret.isWrong && failover.quietSeconds[server] == nil }

@@ -68,7 +68,8 @@ extension ServerOverview {
         throw AdminError(
             .conflict, code: .noCandidate,
             message: "no server can take over from \(settings.openPrimary?.name ?? primary.former): " + reasons.joined(separator: "; "),
-            hint: settings.openPrimary.map { "\($0.name) remains the primary." } ?? "The primary change in progress continues.")
+            hint: settings.openPrimary.map { "\($0.name) remains the primary.\(isForced ? "" : switchoverAdvice(for: wanted))" }
+                ?? "The primary change in progress continues.")
     }
 
     /// Requires `--force` for a former primary whose promotion would delete its binlog files. See ``FailoverDecision/needsReset(_:)``.

@@ -3,6 +3,7 @@ import Common
 import LogFormat
 import MySQLClient
 import NodeFailover
+import NodeRows
 
 /// The alert `server_rows`. Everyone with the read token sees it, so it names tables, but never keys.
 extension ServerOverview {
@@ -13,10 +14,10 @@ extension ServerOverview {
         + "Triggers fire in that session and can stop replication, so re-clone instead if the table has any"
     private static let listKeys = "List the rows with kingbus-ctl verify --rows."
 
-    /// The alert about a server that differs, or that had a replication filter and is not proved equal since.
+    /// The alert about a server that differs, that had a replication filter and is not proved equal since, or whose comparison is stalled.
     func rowsAlert(_ server: RegisteredServer) -> ServerAlert? {
         let result = settings.rows[server.serverUUID]
-        guard result.isMarked else { return nil }
+        guard result.isMarked else { return stallAlert(server) }
         guard !isPrimary(server) else { return markedPrimaryAlert(server, result) }
         // A filter is either intended, at priority 0, or has an alert of its own.
         guard view[server.name].facts?.filters.isEmpty != false else { return nil }
@@ -30,7 +31,8 @@ extension ServerOverview {
                 hint: "\(proofAdvice(for: server, result)) \(accept)", needsCopy: true, variant: .filter)
         }
         let filter = result.hadFilter ? "; it had a replication filter, so it serves no reads and is not promoted" : ""
-        let predicate = "differs from the primary in \(differingTables(of: server))\(filter)"
+        let hidden = result.mayHideUnlisted ? "; \(RowRecord.hiddenClause)" : ""
+        let predicate = "differs from the primary in \(differingTables(of: server))\(hidden)\(filter)"
         if let doubt = doubtAboutPrimary(against: server, result) {
             // The hint has no clone, because that would overwrite what may be the only right rows.
             return ServerAlert(
@@ -44,6 +46,25 @@ extension ServerOverview {
             hint: "\(Self.listKeys) Correct them on \(server.name), \(Self.repairSession). "
                 + "\(repairEnd) \(Self.skipAdvice) \(accept)",
             needsCopy: true, variant: result.hadFilter ? .filter : nil)
+    }
+
+    /// Sentences for the refusal of a switchover that say how a server whose rows differ can be promoted; empty if none of them differs.
+    func switchoverAdvice(for servers: [RegisteredServer]) -> String {
+        guard let name = servers.first(where: { settings.rows[$0.serverUUID].differs })?.name else { return "" }
+        return " To switch over to \(name), first repair or re-clone it as kingbus-ctl status shows, "
+            + "or accept its rows with kingbus-ctl servers rejoin \(name)."
+    }
+
+    /// The alert about a replica whose pass does not end. There is none while `verify --rows` shows a reason for a pause.
+    private func stallAlert(_ server: RegisteredServer) -> ServerAlert? {
+        guard let stall = cluster.leaderReport?.rowStalls?[server.serverUUID], !isPrimary(server), scope.pause == nil,
+            scope.reasonNotToCompare(server) == nil
+        else { return nil }
+        return ServerAlert(
+            code: .serverRows, predicate: "cannot be compared with the primary: \(stall.onOneLine)",
+            hint: "Search the leader's log for \"the comparison of rows is interrupted\", and correct the cause, such as a job that kills "
+                + "the sessions of the Kingbus account. If one table is the cause, list it under compare-rows: {skip: […]} in the "
+                + "cluster configuration file, and apply the file.", variant: .stalled)
     }
 
     /// The other servers may be the only ones with the rows that the primary lacks.

@@ -7,7 +7,7 @@ import NodeRows
 
 /// What the row comparison has found, for `servers list` and `verify --rows`.
 extension ServerOverview {
-    private var scope: ComparisonScope { ComparisonScope(view, level: cluster.featureLevel) }
+    var scope: ComparisonScope { ComparisonScope(view, level: cluster.featureLevel) }
 
     /// The body of `GET /v1/rows`.
     ///
@@ -25,7 +25,7 @@ extension ServerOverview {
             findings.differences = result.differences.map {
                 TableDifference(table: $0.table.plain, summary: $0.summary, rows: $0.rowCount, keys: keys($0))
             }
-            (findings.accepted, findings.unproven) = (result.accepted.map(\.plain), result.tally.unproven.lines)
+            (findings.accepted, findings.unproven) = (result.accepted.map(\.table.plain), result.tally.unproven.lines)
             (findings.missingObjects, findings.missingObjectCount) = (result.tally.missingObjects.lines, result.tally.missingObjects.count)
             return findings
         }

@@ -112,7 +112,8 @@ package struct AlertAnswer: APIObject {
     @Field("What to do. Empty if the message is sufficient.")
     package var hint: String
     @Field(
-        "Distinguishes some causes that share a code: stalled_login, expired, consequence, filter, odd_primary or promoted.", .occasional)
+        "Distinguishes some causes that share a code: stalled_login, expired, consequence, filter, odd_primary, promoted or stalled.",
+        .occasional)
     package var variant: String?
 
     /// The values of ``variant``. They decide which alert is shown first.
@@ -129,6 +130,8 @@ package struct AlertAnswer: APIObject {
         case oddPrimary = "odd_primary"
         /// `server_rows`: the server has become the primary, although it may be missing rows.
         case promoted
+        /// `server_rows`: the comparison of the replica does not end.
+        case stalled
     }
 
     /// The command that lets commits go on without the cluster.

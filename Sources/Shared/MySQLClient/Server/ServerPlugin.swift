@@ -33,6 +33,9 @@ extension ObservedServer {
     /// Whether `servers add --clone` has begun there, and has not ended. It may have its GTIDs, and no tables.
     package var hasUnfinishedCopy: Bool { persisted?["clone_valid_donor_list"]?.hasSuffix(Self.copyMarker) == true }
 
+    /// Whether the unfinished clone of this server has the donor at `host:port`.
+    package func isCloned(from address: String) -> Bool { persisted?["clone_valid_donor_list"]?.hasPrefix("\(address),") == true }
+
     /// Wraps statements that `super_read_only` refuses. `read_only` stays on in the meantime, so ordinary clients still cannot write.
     package func despiteReadOnly(_ statements: [String]) -> [String] {
         guard isSuperReadOnly, !statements.isEmpty else { return statements }
