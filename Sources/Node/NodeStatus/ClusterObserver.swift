@@ -213,7 +213,8 @@ package struct ClusterObserver: Sendable {
             registered: mysql.registeredReplicas, proxies: proxies.contacts(),
             replacedBy: consensus.generations.replacement.map { "\($0.generation)" },
             encryption: ReportedEncryption(log, encryptionSurvey.value, first: secret.first),
-            rowPass: comparison.progress.map(ReportedPass.init), regionLossSeconds: role.isLeader ? regionLossSeconds.value : nil,
+            rowPass: comparison.progress.map(ReportedPass.init), rowStalls: comparison.stalls,
+            regionLossSeconds: role.isLeader ? regionLossSeconds.value : nil,
             standby: reportedStandby(state))
     }
 

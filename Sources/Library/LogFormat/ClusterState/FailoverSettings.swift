@@ -360,7 +360,7 @@ extension ClusterSettings {
         primary.target = target
         // This ends an adoption, in which no other server may be chosen.
         if primary.cause == .adoption { primary.cause = .request }
-        failover.primary = primary
+        (failover.primary, failover.regions.move) = (primary, nil)
         return true
     }
 

@@ -82,7 +82,6 @@ struct FailoverAPI: FailoverBackend {
         guard primary.step == .open || primary.step == .leaving else {
             try await commitStep(overruling: overruled) { settings in
                 if let resettable { settings.allowReset(of: resettable) }
-                settings.failover.regions.move = nil
                 guard adopts else { return settings.redirectPrimary(to: target, of: primary.epoch) }
                 return settings.adoptPrimary(target, of: primary.epoch, at: UnixTime.now.seconds)
             }

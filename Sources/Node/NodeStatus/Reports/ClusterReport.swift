@@ -74,6 +74,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     package var encryption: ReportedEncryption?
     /// Only from a leader that works on a pass of the row comparison.
     var rowPass: ReportedPass?
+    /// Only from a leader; see ``RowComparison/stalls``.
+    var rowStalls: [String: String]?
     /// Only from a leader whose standby region has a node; see ``RegionLoss``.
     var regionLossSeconds: Double?
     /// Only from a node of the standby region.
