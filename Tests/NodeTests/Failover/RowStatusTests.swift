@@ -98,7 +98,8 @@ import Testing
         let alert = try #require(stalled().first)
         #expect(alert.has(.serverRows, .stalled) && alert.hint.contains("skip") && !alert.hint.contains("--clone"))
         #expect(stalled { $0.policy.percent = 0 }.isEmpty)
-        #expect(stalled(seen: { $0["db2"].facts?.grants = Grants(["GRANT SELECT ON `shop`.* TO `k`@`%`"]) }).isEmpty)
+        let withoutGrant = stalled(seen: { $0["db2"].facts?.grants = Grants(["GRANT SELECT ON `shop`.* TO `k`@`%`"]) })
+        #expect(withoutGrant.isEmpty)
     }
 
     @Test(arguments: [(0, RowsAnswer.Verdict.equal), (1, .incomplete)] as [(UInt64, RowsAnswer.Verdict)])

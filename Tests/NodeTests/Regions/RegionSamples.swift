@@ -1,4 +1,6 @@
+import ClusterAPI
 import LogFormat
+import NIOCore
 
 @testable import NodeFailover
 @testable import NodeStatus

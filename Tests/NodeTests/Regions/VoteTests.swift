@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import HTTPTypes
 import LogFormat
 import NodeAdmin
 import Testing
