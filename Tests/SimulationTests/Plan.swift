@@ -47,6 +47,8 @@ struct Plan {
     var hasOlderBuilds: Bool
     /// Transactions that the source has purged before the first connection.
     var purgedAtStart: UInt64
+    /// Nil if all nodes are at one site.
+    private(set) var regions: RegionPlan?
 
     var electionTimeoutTicks: Int { 10 * heartbeatTicks }
     var electionTimeout: UInt64 { UInt64(electionTimeoutTicks) * tick }
@@ -60,6 +62,16 @@ struct Plan {
         // Some kinds of faults do not count.
         faults += [.death, .partition]
         leastFaults = 3
+    }
+
+    /// Spreads the nodes over two regions.
+    mutating func spread(over regions: RegionPlan) {
+        (self.regions, nodes) = (regions, regions.eastNodes + regions.westNodes)
+        hasOlderBuilds = hasOlderBuilds && regions.isSetLater
+        // With one entry for each round trip, the standby region would never catch up.
+        maxInflightMessages = max(8, maxInflightMessages)
+        // These faults can cost a node its data directory much later, when it may be the only voter.
+        if regions.westNodes == 1 { faults = faults.map { $0 == .rot || $0 == .oldCopy ? .wipe : $0 } }
     }
 
     init(_ random: inout SeededGenerator) {

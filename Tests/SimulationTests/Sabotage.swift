@@ -63,6 +63,8 @@ enum Sabotage: CaseIterable, Sendable {
     case beginsAnewUncommitted
     /// A leader raises the feature level though some members have not reported what they support.
     case raisesLevelUnasked
+    /// A learner of the standby region becomes a voter when it has caught up.
+    case promotesRemoteLearner
 
     /// Changes the plan so that the bug has an effect.
     func adjust(_ plan: inout Plan) {

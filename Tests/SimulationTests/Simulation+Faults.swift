@@ -113,7 +113,7 @@ extension Simulation {
         cut(fresh)
     }
 
-    private func cut(_ fresh: Set<Link>) {
+    func cut(_ fresh: Set<Link>) {
         guard !fresh.isEmpty else { return }
         oracle.totals.partitions += 1
         cuts.formUnion(fresh)

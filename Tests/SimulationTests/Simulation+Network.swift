@@ -29,7 +29,7 @@ extension Simulation {
         let link = Link(from: life.node.number, to: receiver.number)
         let copies = isHealed ? 1 : chance(plan.lossPercent) ? 0 : chance(plan.repeatPercent) ? 2 : 1
         for _ in 0..<copies {
-            var arrival = now + draw(isHealed ? 100...500 : plan.latency)
+            var arrival = now + distance(of: link) + draw(isHealed ? 100...500 : plan.latency)
             if !isHealed, Int.random(in: 0..<1000, using: &random) < plan.stragglerPerThousand {
                 arrival += draw(0...10 * plan.electionTimeout)
             } else if isHealed || !plan.reorders || !chance(10) {

@@ -128,6 +128,7 @@ extension Simulation {
             guard let life else { return }
             later(200, on: life) { $0.ingestTermChanged($1, term) }
         }
+        consensus.onLosingVote = { [unowned self, weak life] proceed in if let life { prepareLossOfVote(of: life, proceed) } }
         let name = life.node.name
         consensus.onFatal = { [unowned self, weak life] reason in
             if let life, endIfDead(life, reason) { return }

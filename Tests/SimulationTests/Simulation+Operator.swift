@@ -41,17 +41,16 @@ extension Simulation {
         }
     }
 
-    /// Whether all nodes run, and know that all of them vote. Only then may one lose its data: entries that two of three nodes have lost
+    /// Whether all nodes run, and know that all of them have their final roles. Only then may one lose its data: entries that two of three nodes have lost
     /// cannot be restored.
     ///
     /// - Parameter lost: the node that is to lose its data. It does not have to run.
     private func isWhole(but lost: SimulatedNode? = nil) -> Bool {
         let others = nodes.filter { $0 !== lost }
         let lives = others.compactMap(\.life)
-        let voters = Set(nodes.map { Self.member($0, .voter) })
         return nodes.count > 1 && lives.count == others.count
             && lives.allSatisfy { life in
-                Set(life.consensus.factory.state.membership.members) == voters
+                Set(life.consensus.factory.state.membership.members) == finalMembers(with: life.consensus.factory.state.settings)
                     && life.consensus.committed.snapshot.state.membership == life.consensus.factory.state.membership
             }
     }
@@ -76,7 +75,9 @@ extension Simulation {
     }
 
     /// Whether the others have all entries that this node would lose.
-    func mayLose(_ node: SimulatedNode) -> Bool { isWhole(but: node) && !nodes.contains { $0 !== node && $0.isRotten } }
+    func mayLose(_ node: SimulatedNode) -> Bool {
+        isWhole(but: node) && !mayVoteAlone(node) && !nodes.contains { $0 !== node && $0.isRotten }
+    }
 
     /// Empties a node's data directory.
     func wipe(_ node: SimulatedNode) {

@@ -68,6 +68,7 @@ extension Simulation {
             life.consensus.raft.answerReads()
             life.consensus.pump()
         }
+        if sabotage == .promotesRemoteLearner { promoteRemoteLearner(by: life) }
         if sabotage == .readsForgetOffers { life.consensus.raft.offeredIndex = 0 }
         if sabotage == .commitsOffersWithoutQuorum, raft.log.term(at: raft.durableIndex) == raft.term {
             for follower in nodes.compactMap(\.life) where follower.consensus.raft.leader == raft.id && follower.term == raft.term {

@@ -40,6 +40,8 @@ final class Simulation: @unchecked Sendable {  // One thread.
     var appendTurn: [Link: UInt64] = [:]
     /// The first entry of every log.
     let firstEntry: LogEntry
+    /// For each failure of the link in a move, the regions that have committed entries during it.
+    var committersInCuts: [Set<String>] = []
 
     struct Link: Hashable {
         var from: Int
@@ -61,6 +63,7 @@ final class Simulation: @unchecked Sendable {  // One thread.
         var plan = Plan(&random)
         plan.isEncrypted = seed % 2 == 1
         plan.hasFlowControl = sabotage == nil && seed % 4 == 2
+        if RegionSeeds.contains(seed) || sabotage == .promotesRemoteLearner { plan.spread(over: RegionPlan(&random)) }
         adjust(&plan)
         self.plan = plan
         source = Source(plan)
@@ -74,9 +77,15 @@ final class Simulation: @unchecked Sendable {  // One thread.
         }
         var settings = ClusterSettings(segmentSize: plan.segmentSize)
         settings.featureLevel = .oldestWritten
+        var members = nodes.map { Self.member($0, .voter) }
+        if let regions = plan.regions, !regions.isSetLater {
+            settings.raiseFeatureLevel(to: .supported)
+            Self.setRegions(regions, of: nodes, in: &settings)
+            for index in regions.eastNodes..<plan.nodes { members[index].role = .learner }
+        }
         let empty = LogState(
             clusterID: SourceID(high: 7, low: seed), serverID: 77, serverUUID: SourceID(high: 7, low: 8),
-            membership: Membership(members: nodes.map { Self.member($0, .voter) }), settings: settings)
+            membership: Membership(members: members), settings: settings)
         var factory = EntryFactory(state: empty)
         firstEntry = try factory.segment(empty, term: 1, commitIndex: 0)
         oracle.found(Mark(term: 1, chain: factory.state.chain))
@@ -100,6 +109,7 @@ final class Simulation: @unchecked Sendable {  // One thread.
         later(300_000) { $0.operate() }
         later(0) { $0.write() }
         for node in nodes where node.level < .supported { at(draw(0...plan.duration)) { $0.upgrade(node) } }
+        beginRegions()
         at(plan.duration) { $0.heal() }
         while violation == nil, !isOver, let (time, action) = queue.next() {
             now = time
@@ -152,7 +162,10 @@ final class Simulation: @unchecked Sendable {  // One thread.
         sabotage(life)
         // A node that was stopped by its dead disk only waits for its end.
         guard !life.consensus.isStopped else { return }
-        do { try oracle.observe(life) } catch { return fail(error) }
+        do {
+            try observeRegions(at: life)
+            try oracle.observe(life)
+        } catch { return fail(error) }
         startWriting(life)
     }
 
@@ -174,20 +187,32 @@ final class Simulation: @unchecked Sendable {  // One thread.
             upgrade(node)
             start(node)
         }
-        later(2_000_000) { $0.check(since: $0.now) }
+        later(2_000_000) { $0.finish() }
     }
 
     /// Checks liveness: without faults, all nodes agree after a while, and no client waits forever.
-    private func check(since start: UInt64) {
-        guard let missing = unfinished() else { return resetSource { $0.isOver = true } }
+    private func finish() {
+        wait(until: { $0.unfinished() }) { $0.commitWithoutLink { $0.resetSource { $0.isOver = true } } }
+    }
+
+    /// - Parameter missing: returns nil if nothing is missing any more.
+    func wait(until missing: @escaping (Simulation) -> String?, since start: UInt64? = nil, then next: @escaping (Simulation) -> Void) {
+        guard let what = missing(self) else { return next(self) }
+        let start = start ?? now
         guard now < start + Self.livenessTimeout else {
-            return fail(Violation("liveness: \(missing), \(Self.livenessTimeout / 1_000_000) s after the end of all faults"))
+            return fail(Violation("liveness: \(what), \(Self.livenessTimeout / 1_000_000) s after the end of all faults"))
         }
-        later(Self.checkInterval) { $0.check(since: start) }
+        later(Self.checkInterval) { $0.wait(until: missing, since: start, then: next) }
+    }
+
+    /// What the clients still have to do; nil if nothing.
+    var waitingClients: String? {
+        guard lastWrites > 0 || source.clients.waitingCount > 0 else { return nil }
+        return "\(source.clients.waitingCount) clients wait for their commits, and \(max(0, lastWrites)) transactions are not written yet"
     }
 
     /// What is missing at the end of the run; nil if nothing is.
-    private func unfinished() -> String? {
+    func unfinished() -> String? {
         let lives = nodes.compactMap(\.life)
         guard lives.count == nodes.count else { return "a node does not run" }
         let leaders = lives.filter(\.isLeader)
@@ -196,10 +221,8 @@ final class Simulation: @unchecked Sendable {  // One thread.
         guard state.settings.featureLevel == .supported else { return "the feature level is still \(state.settings.featureLevel)" }
         let all = Source.set(through: source.lastGTID)
         guard state.executed == all else { return "\(leader.node.name) leads and has executed \(state.executed) of \(source.lastGTID)" }
-        guard lastWrites <= 0, source.clients.waitingCount == 0 else {
-            return
-                "\(source.clients.waitingCount) clients wait for their commits, and \(max(0, lastWrites)) transactions are not written yet"
-        }
+        if let waitingClients { return waitingClients }
+        guard !isMoving(leader.consensus.latestState.settings), !isMoving(state.settings) else { return "the primary still changes" }
         for life in lives {
             let own = life.consensus.committed.snapshot
             guard own.state.index == state.index, own.state.chain == state.chain, own.state == state, own.visibleIndex == state.index else {
@@ -212,7 +235,7 @@ final class Simulation: @unchecked Sendable {  // One thread.
         }
         oracle.count(log: leader.log)
         let members = state.membership.members
-        guard members.count == nodes.count, nodes.allSatisfy({ node in members.contains(Self.member(node, .voter)) }) else {
+        guard members.count == nodes.count, Set(members) == finalMembers(with: state.settings) else {
             return "the members are \(members.map { "\($0.name) (\($0.role))" })"
         }
         return nil

@@ -17,7 +17,7 @@ import Testing
     @Test func `nothing that is acknowledged is lost, and all nodes come to agree`() throws {
         if let seed = Self.seed { return try replay(seed) }
         var totals = Totals()
-        for seed in Self.first..<Self.first + Self.count {
+        for seed in RegionSeeds.adding(to: Self.first..<Self.first + Self.count) {
             let simulation = try Simulation(seed: seed, adjust: Self.adjust)
             let violation = simulation.run()
             totals += simulation.oracle.totals
@@ -60,6 +60,26 @@ import Testing
                 return
             }
         }
+    }
+
+    /// The link is the only thing that fails. It does so when some node gets the first or the second configuration of a move.
+    @Test func `if the link dies while the votes move, at most one region commits, and both continue when it returns`() throws {
+        var committers: [Set<String>] = []
+        for (seed, (east, west)) in zip(UInt64(1)..., [(3, 1), (3, 3), (1, 1)]) {
+            let simulation = try Simulation(seed: seed) { plan in
+                var random = SeededGenerator(seed: seed)
+                var regions = RegionPlan(&random)
+                (regions.eastNodes, regions.westNodes, regions.isSetLater) = (east, west, false)
+                (regions.cutPercent, regions.deathPercent, regions.hasOtherCuts) = (100 / (east + west), 0, false)
+                (plan.faults, plan.lossPercent, plan.latency, plan.stragglerPerThousand) = ([.settings], 0, 100...500, 0)
+                (plan.duration, plan.transactionGap, plan.writeTime) = (10_000_000, 300_000, 50...300)
+                plan.spread(over: regions)
+            }
+            if let violation = simulation.run() { Issue.record("seed \(seed): \(violation)") }
+            committers += simulation.committersInCuts
+        }
+        // Without a quorum anywhere, commits wait for the link.
+        #expect(Set(committers) == [[], ["east"], ["west"]])
     }
 
     /// The environment variables that repeat a run.

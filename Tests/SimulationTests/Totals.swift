@@ -46,6 +46,13 @@ struct Totals: CustomStringConvertible {
     /// Disks that were stalled, and leaders that gave up leadership because of it.
     var stalls = 0
     var stallTransfers = 0
+    /// Running clusters that got regions, and changes that began to move the votes to the other one.
+    var regionsSet = 0
+    var moves = 0
+    /// Failures of the link between the regions at any time, and faults just when the votes moved.
+    var linkFailures = 0
+    var cutsInMoves = 0
+    var deathsInMoves = 0
 
     /// Faults of nodes, disks and networks.
     var faults: Int { crashes + diskFaults + stalls + pauses + jumps + partitions + rots + wipes + removals + demotions }
@@ -87,6 +94,11 @@ struct Totals: CustomStringConvertible {
         left.reverted += right.reverted
         left.stalls += right.stalls
         left.stallTransfers += right.stallTransfers
+        left.regionsSet += right.regionsSet
+        left.moves += right.moves
+        left.linkFailures += right.linkFailures
+        left.cutsInMoves += right.cutsInMoves
+        left.deathsInMoves += right.deathsInMoves
     }
 
     var description: String {
@@ -97,7 +109,8 @@ struct Totals: CustomStringConvertible {
         \(reads) reads, \(rereads) appends read from disk, \(wipes) wiped directories, \(oldCopies) old copies, \(joins) joins, \(removals) removals, \(demotions) demotions, \
         \(upgrades) upgrades, \(earlyCommits) entries first committed by a follower, \
         \(purges) purges, \(snapshots) replaced logs, \(rots) damaged files, \(repairs) repairs, \
-        \(joints) joint configurations (\(jointElections) elections in one), \(transfers) transfers (\(reverted) reverted), \(stalls) stalled disks (\(stallTransfers) leaders gave way)
+        \(joints) joint configurations (\(jointElections) elections in one), \(transfers) transfers (\(reverted) reverted), \(stalls) stalled disks (\(stallTransfers) leaders gave way), \
+        \(regionsSet) running clusters got regions, \(linkFailures) failures of their link, \(moves) moves of the votes (with \(cutsInMoves) cuts and \(deathsInMoves) deaths)
         """
     }
 }

@@ -85,6 +85,7 @@ struct ControlRules {
         let better = decision.candidates(besides: decision.failedCandidates).first {
             settings[$0]?.zone == zone && view[$0].facts?.executed == view.log && view[$0].facts?.hasLock == false
                 && decision.twin(of: $0) == nil && !view[$0].refusesLogin && !decision.differs($0)
+                && (!decision.isFarFromVotes($0) || decision.isFarFromVotes(name))
         }
         return better.map { "\(name) is chosen, although \($0) is in the zone \(zone)" }
     }
@@ -123,6 +124,8 @@ extension FailoverSabotage {
                 server.priority = 0
                 settings.register(server, at: 0)
             }
+        case .ignoresRegions: settings.failover.regions.names = [:]
+        case .forgetsMove: settings.failover.regions.move = nil
         case .crossesZones: settings.failover.policy.crossesZones = true
         case .ignoresHourlyLimit: settings.failover.policy.maxPerHour = 60
         default: break

@@ -98,6 +98,10 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case ignoresDifferences
     /// A server whose rows differ is never promoted.
     case excludesDiffering
+    /// A server of the standby region is a candidate like any other.
+    case ignoresRegions
+    /// The leader neither completes a move of the votes nor gives it up.
+    case forgetsMove
 
     var needsBypass: Bool {
         [

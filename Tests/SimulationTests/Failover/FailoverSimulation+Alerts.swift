@@ -10,13 +10,13 @@ import NIOCore
 
 /// An operator who knows nothing but the alerts of the leader, and runs the commands in their hints.
 extension FailoverSimulation {
-    private var overview: ServerOverview {
-        let member = Member(name: "n1", incarnation: 1, role: .voter, peerAddress: "n1:1", mysqlAddress: "n1:3307", adminAddress: "n1:2")
+    var overview: ServerOverview {
+        let name = nodes[0].host
         let upstream = UpstreamStatusAnswer(
             state: isPulling ? .running : .stopped, host: nil, port: 3306, reason: nil, semiSync: true, missingGTIDSet: "",
             errantGTIDSet: "", lagBytes: nil, lagSeconds: nil)
         var report = ClusterReport(
-            name: "n1", incarnation: 1, version: "", featureLevel: FeatureLevel.supported.rawValue, term: 1, role: .leader, priority: 50,
+            name: name, incarnation: 1, version: "", featureLevel: FeatureLevel.supported.rawValue, term: 1, role: .leader, priority: 50,
             appliedIndex: 1,
             commitIndex: 1,
             diskFreeBytes: 1, ballot: 1, keptIndex: 1, peer: "n1:1", mysql: "n1:3307", admin: "n1:2", matches: [:], upstream: upstream,
@@ -27,8 +27,8 @@ extension FailoverSimulation {
         }
         report.failover = FailoverReport(silent: servers.map(\.name).filter(isSilent), waitsFor: waitsFor, primary: primary)
         let cluster = ClusterView(
-            own: report, membership: Membership(members: [member]), featureLevel: settings.featureLevel, leader: "n1", received: [:],
-            refusals: [], now: clock)
+            own: report, membership: membership, featureLevel: settings.featureLevel, leader: name, received: [:],
+            refusals: [], now: clock, regions: settings.failover.regions)
         return ServerOverview(view: makeView(), cluster: cluster)
     }
 

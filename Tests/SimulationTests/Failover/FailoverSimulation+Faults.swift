@@ -10,6 +10,10 @@ extension FailoverSimulation {
     func causeFault() {
         guard !isHealed else { return }
         later(draw(1_000_000...8_000_000)) { $0.causeFault() }
+        causeOneFault()
+    }
+
+    func causeOneFault() {
         let primary = settings.failover.openPrimary.flatMap { self.server($0.name) }
         let server = chance(70) ? primary ?? servers[0] : servers[Int.random(in: servers.indices, using: &random)]
         switch Int.random(in: 0..<15, using: &random) {
@@ -151,11 +155,13 @@ extension FailoverSimulation {
     }
 
     /// - Parameter time: the longest time without a leader, in microseconds.
-    func changeLeader(within time: UInt64 = 2_000_000) {
+    func changeLeader(within time: UInt64 = 2_000_000) { if hasLeader { changeLeader(after: draw(50_000...time)) } }
+
+    func changeLeader(after time: UInt64) {
         guard hasLeader else { return }
         note("the leader dies, or is paused")
         (hasLeader, routedAt) = (false, now)
-        later(draw(50_000...time)) { simulation in
+        later(time) { simulation in
             simulation.term += 1
             (simulation.hasLeader, simulation.routedAt) = (true, simulation.now)
             simulation.isBusy = false
@@ -175,6 +181,7 @@ extension FailoverSimulation {
     }
 
     func requestChange(to target: String, isForced: Bool) {
+        guard !beginMove(to: target, isForced: isForced) else { return }
         let (epoch, lossRisk) = (settings.failover.primary?.epoch ?? 0, lossRisk)
         let ended = isForced ? makeView().bypasses.map { $0.at(.ended) } : []
         if !ended.isEmpty { isBypassOverruled = true }

@@ -33,16 +33,16 @@ extension FailoverSimulation {
             isSilent: isSilent(primary), isRefusing: isRefusing(primary),
             quietSeconds: sabotage == .ignoresDetectTime ? .infinity : quietSeconds,
             lossRisk: sabotage == .ignoresLossRisk ? nil : lossRisk,
-            answeredAt: sabotage == .forgetsLastAnswer ? nil : answeredAt,
-            sources: ReplicaSources(serving: Self.nodes.filter { !lostNodes.contains($0) }, lost: lostNodes, all: Self.nodes))
+            answeredAt: sabotage == .forgetsLastAnswer ? nil : answeredAt, sources: sources)
         let seenDump = FailoverObservation.Dump(
             isReading: isPulling, isBroken: dump?.isCut == true || sabotage == .ignoresDump, quietSeconds: seconds(since: lastArrival))
         return FailoverObservation(
-            settings: known, log: executed.union(acceptedLoss), required: executed, purged: purged, responses: recent, lastResponses: last,
+            settings: known, votingRegion: votingRegion, log: executed.union(acceptedLoss), required: executed, purged: purged,
+            responses: recent, lastResponses: last,
             formerReaders: hasMishaps ? ["db1": [DirectReader(serverID: 7, serverUUID: "")]] : [:],
             refusingLogins: Set(servers.filter { $0.answers && $0.refusesLogins }.map(\.name)), requested: requests.servers(in: recent),
             witnesses: witnesses, dump: seenDump, isPortClosed: sabotage != .ignoresDraining && ports[primary]?.isClosed == true,
-            address: Self.nodes[0], now: wallClock, generations: FailoverObservation.Generations())
+            address: nodes[0], now: wallClock, generations: FailoverObservation.Generations())
     }
 
     func seconds(since time: UInt64) -> Double { Double(now - time) / 1e6 }
@@ -109,6 +109,7 @@ extension FailoverSimulation {
             isOpened: openedEpoch == epoch, view: view)
         if let violation = rules.violation(in: action) { fail(violation) }
         checkRows(action, view)
+        checkRegions(action, view)
         switch action {
         case .idle, .wait: return
         case .change(let change):
@@ -159,6 +160,7 @@ extension FailoverSimulation {
                 simulation.loseSoon(name)
             }
             simulation.note("\(change)")
+            simulation.recordMove(after: change)
             if case .choose(let name) = change, let server = simulation.server(name) { simulation.disturb(chosen: server) }
             // People are most likely to ask for it while a failover keeps them waiting.
             if simulation.hasBypasses, simulation.settings.failover.primary?.step != .open || change.isOpening, simulation.chance(25) {

@@ -63,7 +63,7 @@ extension FailoverSimulation {
             server.switchWaitingOn()
         case 6 where lostNodes.isEmpty:
             note("a follower is lost")
-            lostNodes = [Self.nodes[1]]
+            lostNodes = [nodes[1]]
             later(draw(1_000_000...20_000_000)) { $0.lostNodes = [] }
         case 7 where hasLeader && server.lockHolder == nil: changeOnRequest(server, for: draw(100_000...3_000_000))
         case 8 where servers.count > 2 && isReplica(server.name) && !hasBypasses:

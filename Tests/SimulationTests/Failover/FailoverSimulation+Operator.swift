@@ -139,7 +139,8 @@ extension FailoverSimulation {
         for server in servers where !server.isRunning { restart(server) }
         // A person reads the alert about a duplicate server_id some time later.
         for server in servers where now > Self.duration + 30_000_000 { server.serverID = server.number }
-        if losesServers || hasMishaps, now > max(Self.duration, reportedAt) + 25_000_000, (now / 1_000_000).isMultiple(of: 5) {
+        if losesServers || hasMishaps || hasRegions, now > max(Self.duration, reportedAt) + 25_000_000, (now / 1_000_000).isMultiple(of: 5)
+        {
             followAlerts()
         }
         let primary = settings.failover.primary

@@ -97,6 +97,11 @@ final class FailoverSimulation {
     /// Whether the comparison of rows has results, and filters are removed.
     let comparesRows: Bool
 
+    /// Whether the servers and nodes are in two regions.
+    let hasRegions: Bool
+    var membership = Membership(members: [Member(named: "n1", .voter)])
+    var isLinkCut = false
+
     var proxy = ClusterKnowledge(endpoints: ["n1"], rules: .init(maxLagSeconds: 5, zone: nil), saved: nil)
     /// When the proxy last led to the right server, or there was none.
     var routedAt: UInt64 = 0
@@ -118,11 +123,17 @@ final class FailoverSimulation {
         var maintenances = 0
         var bypasses = 0
         var crashes = 0
+        /// Requested moves of the votes, those that the leader gave up, and faults just during one.
+        var moves = 0
+        var movesGivenUp = 0
+        var faultsInMoves = 0
+        /// Promotions of a server in the other region.
+        var regionChanges = 0
         /// The names of the rules that have decided something.
         var rules: Set<String> = []
     }
 
-    /// The addresses at which replicas connect to the leader and to a follower.
+    /// The addresses at which replicas connect to the first leader and to a follower.
     static let nodes = ["n1", "n2"].map { HostPort(host: $0, port: 3307) }
     static let silence: UInt64 = 3_000_000
     static let duration: UInt64 = 60_000_000
@@ -136,6 +147,7 @@ final class FailoverSimulation {
         losesServers = sabotage.map { $0 == .skipsReset } ?? (seed % 5 < 2)
         hasLeaks = sabotage.map { $0 == .trustsCoveredGTIDs } ?? (seed % 6 == 5)
         comparesRows = sabotage.map { $0 == .forgetsFilter || $0 == .ignoresDifferences || $0 == .excludesDiffering } ?? (seed % 9 == 5)
+        hasRegions = sabotage.map { $0 == .ignoresRegions || $0 == .forgetsMove } ?? RegionSeeds.contains(seed)
         acceptedLoss = try! GTIDSet(parsing: sabotage == nil && seed % 7 < 2 ? "ffffffff-ffff-ffff-ffff-ffffffffffff:1-3" : "")
         random = SeededGenerator(seed: seed)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SimulatedServer.init)
@@ -155,7 +167,7 @@ final class FailoverSimulation {
         if chance(20) { wallSecond = 10_000 }
         // Some clusters still have a member of release 0.8.0, perhaps until some time in the run.
         settings.featureLevel = .oldestWritten
-        if chance(50) || hasLeaks || comparesRows {
+        if chance(50) || hasLeaks || comparesRows || hasRegions {
             settings.raiseFeatureLevel(to: .supported)
         } else if chance(50) {
             later(draw(0...Self.duration)) { $0.settings.raiseFeatureLevel(to: .supported) }
@@ -164,6 +176,7 @@ final class FailoverSimulation {
         if hasUnsyncedServer { relax(servers[0]) }
         if sabotage.map({ $0 == .holdsHarmless }) ?? seed.isMultiple(of: 4) { flush() }
         if hasMishaps { beginMishaps() }
+        if hasRegions { beginRegions() }
         guard comparesRows else { return }
         later(0) { $0.compareRows() }
         later(draw(1_000_000...20_000_000)) { $0.removeFilter(at: $0.servers[1]) }
@@ -270,7 +283,7 @@ final class FailoverSimulation {
                 fail("\(server.name) has reported row \(row) in a bypass, and it is lost")
             }
         }
-        return nil
+        return unfinishedInRegions()
     }
 
     // MARK: - Clients

@@ -26,7 +26,7 @@ import Testing
         var totals = FailoverSimulation.Totals()
         var violations = 0
         var seedsOfRules: [String: [UInt64]] = [:]
-        let seeds = Set(Self.first..<Self.first + Self.count).union(Self.first == 1 ? Self.rareSeeds : []).sorted()
+        let seeds = Set(RegionSeeds.adding(to: Self.first..<Self.first + Self.count)).union(Self.first == 1 ? Self.rareSeeds : []).sorted()
         for seed in Self.seed.map({ [$0] }) ?? seeds where violations < 10 {
             let simulation = FailoverSimulation(seed: seed)
             let violation = simulation.run()
@@ -38,6 +38,10 @@ import Testing
             totals.crashes += simulation.totals.crashes
             totals.bypasses += simulation.totals.bypasses
             totals.maintenances += simulation.totals.maintenances
+            totals.moves += simulation.totals.moves
+            totals.movesGivenUp += simulation.totals.movesGivenUp
+            totals.faultsInMoves += simulation.totals.faultsInMoves
+            totals.regionChanges += simulation.totals.regionChanges
             for rule in simulation.totals.rules { seedsOfRules[rule, default: []].append(seed) }
             if Self.seed != nil { print(simulation.text.joined(separator: "\n")) }
             if let violation {
@@ -49,7 +53,13 @@ import Testing
             "\(totals.changes) changes of the primary, \(totals.kills) killed servers, \(totals.undone) undone, \(totals.reported) commits reported"
         )
         print("\(totals.adoptions) adoptions, \(totals.maintenances) maintenances, \(totals.bypasses) bypasses, \(totals.crashes) crashes")
+        print(
+            "\(totals.moves) moves (\(totals.movesGivenUp) given up, \(totals.faultsInMoves) faults in them), "
+                + "\(totals.regionChanges) promotions in the other region")
         guard Self.seed == nil else { return }
+        if seeds.count(where: RegionSeeds.contains) >= 30 {
+            #expect(min(totals.movesGivenUp, totals.faultsInMoves, totals.regionChanges) > 0)
+        }
         for (rule, seeds) in seedsOfRules where seeds.count <= 2 { print("only the seeds \(seeds) reach the rule '\(rule)'") }
         if Self.first == 1, Self.count >= 300 { #expect(Self.rules.filter { seedsOfRules[$0] == nil } == []) }
     }

@@ -20,4 +20,6 @@ enum RecoverySabotage: CaseIterable, Sendable {
     case reusesFileNames
     /// A recovered cluster stores the rows that were rolled back at its primary. DumpAssemblerTests run the real step.
     case readsRolledBackRows
+    /// A recovery from a standby node keeps the entries that the node does not know to be committed.
+    case keepsLearnerTail
 }

@@ -24,6 +24,7 @@ extension RecoverySimulation {
         for server in servers { poll(server, from: cluster) }
         callFormerMembers(of: cluster)
         decide(cluster)
+        useLink(of: cluster)
     }
 
     func poll(_ server: SharedServer, from cluster: SimulatedCluster) {
@@ -100,7 +101,8 @@ extension RecoverySimulation {
         let reports = cluster.reports.sorted { $0.key < $1.key }
             .map { AbandonedTransactions(generation: cluster.failover.generation, holder: $0.key, gtids: $0.value) }
         return FailoverObservation(
-            settings: cluster.settings, log: cluster.executed, required: cluster.executed, purged: GTIDSet(),
+            settings: cluster.settings, votingRegion: cluster.votingRegion, log: cluster.executed, required: cluster.executed,
+            purged: GTIDSet(),
             responses: cluster.responses.filter { !isSilent($0.key) }, lastResponses: cluster.responses, formerReaders: [:],
             refusingLogins: [], requested: [], witnesses: witnesses,
             dump: FailoverObservation.Dump(isReading: cluster.dumping != nil, isBroken: cluster.dumping == nil, quietSeconds: 0),
@@ -155,6 +157,9 @@ extension RecoverySimulation {
         note("\(cluster.name): \(describe(change))")
         if cluster.failover.primary != step { cluster.ownStep = cluster.failover.primary }
         claimed.insert(cluster.failover.generation)
+        if case .promote(let name) = change, name == cluster.wanted {
+            (cluster.wanted, totals.movesAfterLoss) = (nil, totals.movesAfterLoss + 1)
+        }
         recordListing(after: change, in: cluster)
         // Some backups end in the middle of a change.
         if chance(10) { backups.append(cluster.contents) }

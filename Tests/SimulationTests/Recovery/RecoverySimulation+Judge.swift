@@ -7,7 +7,7 @@ import MySQLClient
 /// The rules of ``RecoverySimulation``. They use what the servers really have, and not what a cluster has concluded.
 extension RecoverySimulation {
     /// The rows whose commits were confirmed to clients.
-    private var confirmed: Set<Int> { servers.reduce(into: []) { $0.formUnion($1.mysql.reportedAlone.union($1.mysql.reported)) } }
+    var confirmed: Set<Int> { servers.reduce(into: []) { $0.formUnion($1.mysql.reportedAlone.union($1.mysql.reported)) } }
 
     private func own(_ cluster: SimulatedCluster) -> Generation { cluster.failover.recovery?.generation ?? .first }
 
@@ -123,6 +123,9 @@ extension RecoverySimulation {
         guard let primary = cluster.dumping.flatMap(server), !primary.mysql.isReadOnly, primary.mysql.waitsForACK, cluster.waitsFor.isEmpty,
             !cluster.failover.isInheriting
         else { return "there is no working primary; \(waits)" }
+        guard cluster.failover.regions.move == nil, cluster.votingRegion == cluster.failover.regions.region(of: primary.name) else {
+            return "the votes are not in the region of \(primary.name)"
+        }
         guard proxies.allSatisfy({ destination(of: $0) === primary }) else { return "a proxy does not lead to \(primary.name)" }
         guard cluster.failover.recovery?.abandonedGTIDs.isSubset(of: cluster.executed) != false else { return "GTIDs are not covered" }
         let remaining = servers.filter { !$0.mysql.isLost }

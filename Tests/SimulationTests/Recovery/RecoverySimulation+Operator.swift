@@ -41,6 +41,7 @@ extension RecoverySimulation {
         guard !isHealed, clusters.count < Self.maxClusters else { return }
         if chance(40) { later(draw(15...35) * Self.second) { $0.causeDisaster() } }
         let cluster = clusters.last(where: \.hasAuthority)
+        if let cluster, cluster.standby != nil, chance(80) { return loseRegion(of: cluster) }
         let hit = servers.filter { _ in chance(35) }
         let kind = draw(0...9)
         if let cluster, kind < 6 {
@@ -72,7 +73,7 @@ extension RecoverySimulation {
     }
 
     /// - Parameter seconds: nil for good.
-    private func crash(_ server: SharedServer, for seconds: UInt64?) {
+    func crash(_ server: SharedServer, for seconds: UInt64?) {
         guard server.mysql.isRunning else { return }
         // A disk can lose the last commit, whose GTID the server then uses again.
         let losesTail = chance(10) && !server.mysql.isBypassing
@@ -95,7 +96,7 @@ extension RecoverySimulation {
     }
 
     /// - Parameter seconds: nil for good.
-    private func stop(_ cluster: SimulatedCluster, for seconds: UInt64?) {
+    func stop(_ cluster: SimulatedCluster, for seconds: UInt64?) {
         guard cluster.isRunning else { return }
         (cluster.isRunning, cluster.isLost, cluster.dumping) = (false, seconds == nil, nil)
         note("\(cluster.name) \(cluster.isLost ? "is lost" : "stops")")
@@ -108,7 +109,7 @@ extension RecoverySimulation {
         cluster.restart(forgetsReplacement: sabotage == .forgetsReplacement)
     }
 
-    private func cut(_ names: [String], from others: [String], isOneWay: Bool, for seconds: UInt64) {
+    func cut(_ names: [String], from others: [String], isOneWay: Bool, for seconds: UInt64) {
         guard !isHealed else { return }
         let links = names.flatMap { name in others.flatMap { ["\(name)>\($0)"] + (isOneWay ? [] : ["\($0)>\(name)"]) } }
         note("cut for \(seconds) s: \(links.joined(separator: " "))")
@@ -161,8 +162,17 @@ extension RecoverySimulation {
     @discardableResult
     private func recover(from node: SimulatedCluster? = nil) -> SimulatedCluster? {
         let node = node ?? (chance(40) ? pick(clusters) : nil)
-        let timeline = archive.max { $0.key < $1.key }?.value
-        guard var contents = node?.contents ?? (chance(30) ? timeline : nil) ?? pick(backups) else { return nil }
+        guard let contents = node?.contents ?? (chance(30) ? timeline : nil) ?? pick(backups) else { return nil }
+        return recover(contents, in: contents.state.membership.members.first { $0.role == .voter }?.name, after: node)
+    }
+
+    private var timeline: SimulatedCluster.Contents? { archive.max { $0.key < $1.key }?.value }
+
+    /// - Parameters:
+    ///   - region: the region of the new cluster's only member; nil without regions.
+    ///   - node: the cluster whose saved replacement is in the data directory.
+    func recover(_ contents: SimulatedCluster.Contents, in region: String?, after node: SimulatedCluster?) -> SimulatedCluster {
+        var contents = contents
         let archived = timeline.flatMap { $0.log.starts(with: contents.log) && $0.log.count > contents.log.count ? $0 : nil }
         if let archived, sabotage != .skipsArchive { contents = archived }
         if let archived, !archived.state.executed.isSubset(of: contents.state.executed) {
@@ -176,6 +186,7 @@ extension RecoverySimulation {
             sabotage == .countsGenerations
             ? Generation(after: failover.generation, at: 0, random: 0) : Generation(after: seen, at: time, random: draw(0...UInt64.max))
         contents.state.settings.failover.recovery = Recovery(generation: generation, of: failover, forkIndex: contents.state.index)
+        if let region { contents.state.membership.members = [Member(named: region, .voter)] }
         let cluster = SimulatedCluster(number: clusters.count, contents: contents)
         clusters.append(cluster)
         note("\(cluster.name) is recovered from \(contents.lineage.map { "n\($0 + 2)" }) with \(cluster.executed), as \(generation)")

@@ -15,7 +15,7 @@ import TestSupport
 /// - No cluster claims its generation by itself beside a running one, or if that loses a commit. No proxy goes back.
 /// - Each confirmed commit on a surviving disk is at the primary, or was listed. Only an operator has it rolled back.
 /// - Replicating servers have equal rows. No GTID or position is served with two meanings.
-/// - After the faults, exactly one cluster has authority, and each proxy leads to its primary.
+/// - After the faults, exactly one cluster has authority, and each proxy leads to its primary. With regions, the votes are there, too.
 final class RecoverySimulation {
     typealias Transaction = SimulatedServer.Transaction
 
@@ -27,6 +27,11 @@ final class RecoverySimulation {
         var refusedReaders = 0
         /// Runs that have ended because the operator has knowingly forced a log with abandoned rows.
         var accepted = 0
+        /// Recoveries from a standby node, and those at which the voters had replaced a transaction at the end of its log.
+        var lostRegions = 0
+        var replacedTails = 0
+        /// Switchovers from the heir to the server that the operator had named.
+        var movesAfterLoss = 0
         var rules: Set<String> = []
     }
 
@@ -53,6 +58,7 @@ final class RecoverySimulation {
     /// The links that have failed, each in one direction, as "from>to".
     var cutLinks: Set<String> = []
     let hasArchive: Bool
+    let hasRegions: Bool
     /// Whether the operator forces nothing until the faults have ended.
     let isPatient: Bool
     /// The newest upload of each timeline.
@@ -73,6 +79,7 @@ final class RecoverySimulation {
         self.sabotage = sabotage
         random = SeededGenerator(seed: seed)
         hasArchive = !seed.isMultiple(of: 3)
+        hasRegions = sabotage.map { $0 == .keepsLearnerTail } ?? RegionSeeds.contains(seed)
         isPatient = seed % 5 < 2
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SharedServer.init)
         slowServer = seed.isMultiple(of: 4) ? servers.last : nil
@@ -85,6 +92,7 @@ final class RecoverySimulation {
             server.isReplicating = server.number > 0
         }
         state.settings.failover.isAutomatic = true
+        if hasRegions { setRegions(in: &state) }
         state.beginEpoch(state.nextEpoch, with: Array("binlog.000001".utf8))
         clusters = [SimulatedCluster(number: 0, contents: SimulatedCluster.Contents(state: state, source: servers[0].binlog))]
         proxies = ["app1", "app2"].map { SimulatedProxy(name: $0, endpoints: [clusters[0].name]) }
@@ -100,6 +108,7 @@ final class RecoverySimulation {
         later(draw(2...8) * Self.second) { $0.causeFault() }
         later(draw(5...20) * Self.second) { $0.causeDisaster() }
         later(0) { $0.operate() }
+        if hasRegions { later(draw(2...20) * Self.second) { $0.requestMoves() } }
         later(Self.duration) { $0.heal() }
         later(Self.duration + 5 * Self.second) { $0.checkEnd() }
         while violation == nil, totals.accepted == 0, !isFinished, let (time, action) = queue.next() {

@@ -19,7 +19,7 @@ import Testing
     @Test func `a replaced cluster never has authority again, and no confirmed commit is lost silently`() {
         var runs: [RecoverySimulation.Totals] = []
         var violations = 0
-        let seeds = Set(Self.first..<Self.first + Self.count).union(Self.first == 1 ? Self.rareSeeds : []).sorted()
+        let seeds = Set(RegionSeeds.adding(to: Self.first..<Self.first + Self.count)).union(Self.first == 1 ? Self.rareSeeds : []).sorted()
         for seed in Self.seed.map({ [$0] }) ?? seeds where violations < 10 {
             let simulation = RecoverySimulation(seed: seed)
             let violation = simulation.run()
@@ -33,6 +33,12 @@ import Testing
         print(
             "\(runs.count) seeds: \(sum(\.recoveries)) recoveries, \(sum(\.automaticClaims)) automatic and \(sum(\.forcedClaims)) forced claims, "
                 + "\(sum(\.holds)) holds, \(sum(\.refusedReaders)) refused readers, \(sum(\.accepted)) forced logs with abandoned rows")
+        print(
+            "\(sum(\.lostRegions)) lost regions, \(sum(\.replacedTails)) with a replaced transaction, "
+                + "\(sum(\.movesAfterLoss)) switchovers from the heir")
+        if Self.seed == nil, seeds.count(where: RegionSeeds.contains) >= 30 {
+            #expect(min(sum(\.replacedTails), sum(\.movesAfterLoss)) > 0)
+        }
         guard runs.count >= 300 else { return }
         #expect(sum(\.accepted) * 100 <= runs.count * 2)
         let reached = runs.reduce(into: Set<String>()) { $0.formUnion($1.rules) }

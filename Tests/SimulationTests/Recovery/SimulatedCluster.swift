@@ -20,6 +20,20 @@ final class SimulatedCluster {
         var source: String = ""
         /// The cluster that has written it, and those from which that one was recovered.
         var lineage: [Int] = []
+
+        mutating func append(_ transaction: Transaction) {
+            log.append(transaction)
+            state.executed.insert(transaction.gtid)
+            offset += 1
+        }
+    }
+
+    /// The data directory of the standby region's node.
+    struct Standby {
+        var region: String
+        var committed: Contents
+        /// The transactions that the leader had proposed, and may never commit.
+        var tail: [Transaction]
     }
 
     private static let sealer = Sealer(key: [UInt8](repeating: 7, count: 32))
@@ -27,6 +41,9 @@ final class SimulatedCluster {
     let number: Int
     let name: String
     var contents: Contents
+    var standby: Standby?
+    /// The server that `failover --region-lost` has named, until it has taken over from the heir.
+    var wanted: String?
     var isRunning: Bool = true
     /// Whether it never starts again.
     var isLost: Bool = false
@@ -69,6 +86,7 @@ final class SimulatedCluster {
     var settings: ClusterSettings { contents.state.settings }
     var failover: FailoverSettings { contents.state.settings.failover }
     var executed: GTIDSet { contents.state.executed }
+    var votingRegion: String? { failover.regions.voting(in: contents.state.membership) }
     var isReplaced: Bool { watch.replacement != nil }
     var hasAuthority: Bool { isRunning && !isReplaced && !failover.awaitsClaim }
 
@@ -111,9 +129,7 @@ final class SimulatedCluster {
             contents.state.settings.failover.recovery = recovery
             (contents.source, contents.offset) = (server, 0)
         }
-        contents.log.append(transaction)
-        contents.state.executed.insert(transaction.gtid)
-        contents.offset += 1
+        contents.append(transaction)
         return "\(String(decoding: contents.state.servedFile, as: UTF8.self)):\(contents.offset)"
     }
 
