@@ -25,8 +25,8 @@ struct RegionPlan {
         (eastNodes, westNodes) = [(3, 1), (3, 1), (3, 3), (1, 1)].randomElement(using: &random)!
         distance = UInt64.random(in: 2000...40_000, using: &random)
         isSetLater = random.oneIn(4)
-        cutPercent = [0, 5, 15].randomElement(using: &random)!
-        deathPercent = [0, 5, 15].randomElement(using: &random)!
+        cutPercent = [0, 10, 20].randomElement(using: &random)!
+        deathPercent = [0, 10, 30].randomElement(using: &random)!
     }
 
     func region(of node: SimulatedNode) -> String { node.number < eastNodes ? "east" : "west" }
@@ -121,7 +121,7 @@ extension Simulation {
     /// An operator wants the other region's server. With `--force`, the votes follow it afterwards.
     private func requestMove(by life: Life) {
         var next = life.consensus.latestState.settings
-        guard !isHealed, !isMoving(next), chance(25), let region = home(in: next).flatMap(next.failover.regions.other),
+        guard !isHealed, !isMoving(next), chance(50), let region = home(in: next).flatMap(next.failover.regions.other),
             let server = RegionPlan.servers[region], nodes(in: region).contains(where: \.isFounded)
         else { return }
         let isForced = chance(15)

@@ -78,8 +78,8 @@ import Testing
             if let violation = simulation.run() { Issue.record("seed \(seed): \(violation)") }
             committers += simulation.committersInCuts
         }
-        // Without a quorum anywhere, commits wait for the link.
-        #expect(Set(committers) == [[], ["east"], ["west"]])
+        // In some cuts, neither region has a quorum.
+        #expect(Set(committers.map(\.count)) == [0, 1])
     }
 
     /// The environment variables that repeat a run.

@@ -23,6 +23,8 @@ extension FailoverSimulation {
         let east = servers.prefix(servers.count > 2 && chance(75) ? 2 : 1).map(\.name)
         settings.failover.regions.names = ["east": Set(east + ["n1"]), "west": Set(servers.map(\.name) + ["n2"]).subtracting(east)]
         membership.members.append(Member(named: "n2", .learner))
+        // Only with the true time does the leader give a move up before it expires.
+        if chance(50) { wallSecond = 1_000_000 }
         later(0) { $0.assignVotes() }
         later(draw(1_000_000...10_000_000)) { $0.requestMove() }
         later(draw(1_000_000...Self.duration)) { $0.cutLink() }

@@ -217,14 +217,21 @@ extension RecoverySimulation {
     /// `failover --force --to`, as `FailoverAPI` carries it out before a claim. It usually names the server that the status advises.
     private func claim(_ cluster: SimulatedCluster) {
         let decision = FailoverDecision(FailoverDecision.View(observe(cluster)))
-        guard let server = (isHealed || chance(80) ? decision.bestHeir : pick(servers)?.name).flatMap({ cluster.failover[$0] }),
-            decision.reasonNotToClaim(for: server) == nil
-        else { return }
+        guard let server = (isHealed || chance(80) ? decision.bestHeir : pick(servers)?.name).flatMap({ cluster.failover[$0] }) else {
+            return
+        }
+        claim(cluster, for: server, decision)
+    }
+
+    /// - Returns: false if the node refuses.
+    @discardableResult
+    func claim(_ cluster: SimulatedCluster, for server: RegisteredServer, _ decision: FailoverDecision) -> Bool {
+        guard decision.reasonNotToClaim(for: server) == nil else { return false }
         note("\(cluster.name): the operator claims for \(server.name), in spite of \(decision.obstaclesToClaim(for: server.name))")
         cluster.hasAcceptedAbandoned = decision.consequencesOfClaim(for: server.name).contains(FailoverDecision.abandonedLogNotice)
         if decision.needsReset(server) { cluster.contents.state.settings.allowReset(of: server) }
-        commit(decision.claim(for: server.name), in: cluster, epoch: cluster.failover.epoch)
         (actedAt, totals.forcedClaims) = (now, totals.forcedClaims + 1)
+        return commit(decision.claim(for: server.name), in: cluster, epoch: cluster.failover.epoch)
     }
 
     private func repair(_ cluster: SimulatedCluster) {

@@ -43,10 +43,14 @@ extension RecoverySimulation {
         cluster.standby = SimulatedCluster.Standby(region: node.name, committed: cluster.contents, tail: proposed ?? [])
     }
 
-    /// An operator switches over to a server of the standby region.
     func requestMoves() {
         guard !isHealed else { return }
         later(draw(5...25) * Self.second) { $0.requestMoves() }
+        requestMove()
+    }
+
+    /// An operator switches over to a server of the standby region.
+    func requestMove() {
         guard let cluster = clusters.last(where: \.hasAuthority), let region = cluster.standby?.region,
             let target = pick(servers(in: region, of: cluster)), cluster.failover.primary?.step == .open,
             cluster.failover.primaryRegion != region, cluster.failover.regions.move == nil, !cluster.failover.isInheriting
@@ -66,27 +70,28 @@ extension RecoverySimulation {
         guard let voting = cluster.votingRegion, let region = cluster.standby?.region else { return }
         let (near, far) = (servers(in: voting, of: cluster), servers(in: region, of: cluster).map(\.name))
         var delay = draw(0...3)
-        if near.count > 1, chance(60), reaches(cluster.name, Self.standbyEnd), let primary = cluster.dumping.flatMap(server) {
+        if near.count > 1, chance(90), reaches(cluster.name, Self.standbyEnd), let primary = cluster.dumping.flatMap(server) {
             primary.mysql.commit(row: nextRow)
             nextRow += 1
             sendLog(of: cluster)
             crash(primary, for: draw(5...7))
-            delay = draw(10...16)
+            delay = draw(12...18)
         }
         let (seconds, kind) = (draw(20...50), draw(0...9))
         cut([cluster.name], from: [Self.standbyEnd] + far, isOneWay: false, for: delay + seconds)
         later(delay * Self.second) { simulation in
-            guard !simulation.isHealed, let standby = cluster.standby, standby.region == region else { return }
+            guard !simulation.isHealed, let standby = cluster.standby, standby.region == region, let wanted = simulation.pick(far) else {
+                return
+            }
             if kind < 8 { simulation.stop(cluster, for: simulation.chance(40) ? nil : seconds) }
-            for server in near where kind < 4 { simulation.crash(server, for: simulation.chance(20) ? nil : seconds) }
-            guard let wanted = simulation.pick(far) else { return }
-            let new = simulation.recover(from: standby, of: cluster)
-            if kind >= 7 { simulation.cut([new.name], from: near.map(\.name) + [cluster.name], isOneWay: false, for: seconds) }
-            simulation.claimSoon(new, preferring: wanted)
+            for server in near where kind < 3 { simulation.crash(server, for: simulation.chance(20) ? nil : seconds) }
+            let new = simulation.recover(from: standby, of: cluster, to: wanted)
+            if kind >= 8 { simulation.cut([new.name], from: near.map(\.name) + [cluster.name], isOneWay: false, for: seconds) }
         }
     }
 
-    private func recover(from standby: SimulatedCluster.Standby, of cluster: SimulatedCluster) -> SimulatedCluster {
+    /// `failover --region-lost --to`.
+    func recover(from standby: SimulatedCluster.Standby, of cluster: SimulatedCluster, to wanted: String) -> SimulatedCluster {
         var contents = standby.committed
         if standby.tail.contains(where: { cluster.executed.contains($0.gtid) && !cluster.contents.log.contains($0) }) {
             totals.replacedTails += 1
@@ -95,7 +100,9 @@ extension RecoverySimulation {
             for transaction in standby.tail { contents.append(transaction) }
         }
         totals.lostRegions += 1
-        return recover(contents, in: standby.region, after: nil)
+        let new = recover(contents, in: standby.region, after: nil)
+        claimSoon(new, preferring: wanted)
+        return new
     }
 
     /// Repeats the last step of `RegionRecovery`, as the command does for a minute.
@@ -108,13 +115,13 @@ extension RecoverySimulation {
 
     private func claim(_ cluster: SimulatedCluster, preferring name: String) -> Bool {
         let decision = FailoverDecision(FailoverDecision.View(observe(cluster)))
-        guard let wanted = cluster.failover[name], decision.reasonNeverToInherit(from: wanted) == nil, !isPatient || cluster.signs.isEmpty,
-            let heir = cluster.failover[decision.heir(preferring: wanted) ?? name], decision.reasonNotToClaim(for: heir) == nil,
-            !decision.needsReset(heir), !decision.consequencesOfClaim(for: heir.name).contains(FailoverDecision.abandonedLogNotice),
-            commit(decision.claim(for: heir.name), in: cluster, epoch: cluster.failover.epoch)
+        guard let wanted = cluster.failover[name], decision.reasonNeverToInherit(from: wanted) == nil,
+            !isPatient || decision.view.signsOfLife.isEmpty,
+            let heir = cluster.failover[decision.heir(preferring: wanted) ?? name],
+            // The operator does not accept this warning.
+            !decision.consequencesOfClaim(for: heir.name).contains(FailoverDecision.abandonedLogNotice), claim(cluster, for: heir, decision)
         else { return false }
         note("\(cluster.name): the operator has given up the other region for \(name)")
-        (actedAt, totals.forcedClaims) = (now, totals.forcedClaims + 1)
         if let best = decision.bestHeir { checkClaim(of: cluster, for: heir.name, insteadOf: best) }
         guard heir.name != name else { return true }
         cluster.wanted = name

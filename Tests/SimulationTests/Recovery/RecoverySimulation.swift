@@ -98,17 +98,16 @@ final class RecoverySimulation {
         proxies = ["app1", "app2"].map { SimulatedProxy(name: $0, endpoints: [clusters[0].name]) }
     }
 
+    /// - Parameter script: schedules what happens instead of the random faults.
     /// - Returns: the first rule that was violated, or nil.
-    func run() -> String? {
+    func run(script: ((RecoverySimulation) -> Void)? = nil) -> String? {
         begin(clusters[0])
         for server in servers { later(0) { $0.feed(server) } }
         for proxy in proxies { later(0) { $0.pollNodes(for: proxy) } }
         later(0) { $0.read() }
         later(Self.second) { $0.write() }
-        later(draw(2...8) * Self.second) { $0.causeFault() }
-        later(draw(5...20) * Self.second) { $0.causeDisaster() }
+        if let script { script(self) } else { beginFaults() }
         later(0) { $0.operate() }
-        if hasRegions { later(draw(2...20) * Self.second) { $0.requestMoves() } }
         later(Self.duration) { $0.heal() }
         later(Self.duration + 5 * Self.second) { $0.checkEnd() }
         while violation == nil, totals.accepted == 0, !isFinished, let (time, action) = queue.next() {
@@ -116,6 +115,12 @@ final class RecoverySimulation {
             action(self)
         }
         return violation
+    }
+
+    private func beginFaults() {
+        later(draw(2...8) * Self.second) { $0.causeFault() }
+        later(draw(5...20) * Self.second) { $0.causeDisaster() }
+        if hasRegions { later(draw(2...20) * Self.second) { $0.requestMoves() } }
     }
 
     var isFinished = false

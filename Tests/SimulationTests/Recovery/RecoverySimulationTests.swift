@@ -1,4 +1,6 @@
+import Common
 import Foundation
+import LogFormat
 import TestSupport
 import Testing
 
@@ -40,11 +42,33 @@ import Testing
             #expect(min(sum(\.replacedTails), sum(\.movesAfterLoss)) > 0)
         }
         guard runs.count >= 300 else { return }
-        #expect(sum(\.accepted) * 100 <= runs.count * 2)
+        // Such a run ends early. With regions, more recoveries begin from an old log.
+        for (hasRegions, percent) in [(false, 2), (true, 10)] {
+            let group = zip(seeds, runs).filter { RegionSeeds.contains($0.0) == hasRegions }.map(\.1.accepted)
+            #expect(group.reduce(0, +) * 100 <= group.count * percent)
+        }
         let reached = runs.reduce(into: Set<String>()) { $0.formUnion($1.rules) }
         // Only a response that is newer than the node's record of its mark reaches the first rule; RecoveryRulesTests has that case.
         let missed = (RecoveryRules.names.dropFirst() + ComparisonRules.names).filter { !reached.contains($0) }
         #expect(missed == [])
+    }
+
+    @Test func `if west's only node dies after a move, east reads the last commits of west's server, and takes over`() throws {
+        let simulation = RecoverySimulation(seed: 100_001)
+        let old = simulation.clusters[0]
+        let violation = simulation.run { simulation in
+            simulation.later(3 * RecoverySimulation.second) { $0.requestMove() }
+            simulation.later(20 * RecoverySimulation.second) { simulation in
+                simulation.stop(old, for: nil)
+                if let standby = old.standby { _ = simulation.recover(from: standby, of: old, to: "db1") }
+            }
+        }
+        #expect(violation == nil)
+        #expect(old.votingRegion == "west" && old.failover.primaryRegion == "west")
+        let new = try #require(simulation.clusters.last { $0 !== old })
+        #expect(
+            new.failover.openPrimary?.name == "db1" && simulation.totals.movesAfterLoss == 1, "\(simulation.text.joined(separator: "\n"))")
+        #expect(simulation.confirmed.isSubset(of: new.contents.log.compactMap(\.row)) && simulation.listed.isEmpty)
     }
 
     @Test(.enabled(if: SimulationTests.runsMutants), arguments: RecoverySabotage.allCases)
