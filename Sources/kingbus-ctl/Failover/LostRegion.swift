@@ -15,6 +15,8 @@ struct LostRegion {
     private let node: Found
     /// Nil if the region has a quorum already.
     let plan: RecoveryPlan?
+    /// Whether a node of the other region has responded.
+    let reachesOtherRegion: Bool
 
     /// Asks all nodes, and changes nothing. Afterwards, the client asks only the chosen node.
     init(promoting server: String, force: Bool, _ client: AdminClient) async throws(ToolError) {
@@ -37,6 +39,7 @@ struct LostRegion {
             plan?.signsOfLife = ["this host reaches \(Wording.list(others)) in the other region"]
         }
         (self.node, self.plan, request.accepts) = (node, plan, plan?.warnings)
+        reachesOtherRegion = !others.isEmpty
         client.use([node.endpoint])
         request.withoutArchive = plan?.archiveProblem == nil ? nil : true
     }
@@ -128,7 +131,15 @@ extension FailoverCommand.Now {
         var begin: ContinuousClock.Instant?
         while true {
             let region = try await LostRegion(promoting: server, force: force, client)
-            guard let plan = region.plan else { return try await promoteWithQuorum(client) }
+            guard let plan = region.plan else {
+                // A typo must not move the primary of a healthy cluster.
+                if begin == nil, region.reachesOtherRegion, try await client.call(API.servers).primary.server != server {
+                    throw ToolError(
+                        .failure, "no region is lost: the region of \(server) has the votes, and the other one responds",
+                        hint: "for a planned change, run kingbus-ctl switchover --to \(server)", apiCode: .regionRuns)
+                }
+                return try await promoteWithQuorum(client)
+            }
             let text = region.text(of: plan)
             if options.dryRun { try print(result: plan) { text } } else { dialogue.show(text: text) }
             if let refusal = region.refusal(of: plan) { throw refusal }

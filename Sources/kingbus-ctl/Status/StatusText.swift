@@ -63,7 +63,7 @@ struct StatusText {
     private static func text(_ regions: RegionsAnswer) -> String {
         guard let voting = regions.voting, let standby = regions.standby else { return "nodes of both regions vote" }
         let loss = regions.lossSeconds.map {
-            "; a loss of \(voting) would cost " + ($0 == 0 ? "no commit" : "\(Wording.seconds($0)) of commits")
+            "; a loss of \(voting) would cost " + ($0 == 0 ? "no commit" : "\(Wording.seconds(($0 * 10).rounded(.up) / 10)) of commits")
         }
         return "\(voting) votes, \(standby) is the standby" + (loss ?? "")
     }

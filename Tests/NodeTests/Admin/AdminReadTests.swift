@@ -33,6 +33,8 @@ import Testing
                 "proxies":[{"epoch":4,"following":true,"name":"app1:6446","silent_seconds":1}],"purged_gtid_set":"",\
                 "refused":[{"address":"10.0.0.9","code":1236,"count":2,"first":"2026-01-31T10:20:30Z","host":"db7",\
                 "last":"2026-01-31T10:20:40Z","node":"n2","reason":"r","server_id":7,"server_uuid":null,"user":"repl"}],\
+                "regions":{"loss_seconds":0.1,"names":{"east":["db1","db2","n1","n2","n3"],"west":["db3","n4","n5","n6"]},\
+                "standby":"west","voting":"east"},\
                 "replicas":[{"acknowledged_gtid":null,"address":"127.0.0.1:5000","bounded":true,"id":7,"lag_seconds":0.5,"lag_transactions":0,\
                 "name":"db2","node":"n1","sent_gtid":null,"server_id":2,"server_uuid":"u2","since":"2026-01-31T10:20:30Z","state":"waiting","user":"repl"}],\
                 "server_id":1,"server_uuid":"u1","term":3,\

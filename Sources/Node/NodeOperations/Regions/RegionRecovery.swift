@@ -95,8 +95,10 @@ actor RegionRecovery {
         if !isRecovered, !isSettled || latest.membership.isJoint || latest.settings.failover.regions.move != nil {
             plan.warnings.append("the votes were moving, so region \(lost) may have a quorum and confirm commits until it hears of this")
         }
+        let skipsSurvey = isRecovered || request.dryRun != true && (request.force == true || request.withoutArchive == true)
+        guard let survey = skipsSurvey ? RecoverySurvey() : await awaitSurvey() else { return answer(.planning) }
+        addSignOfLife(in: survey, to: &plan)
         guard request.dryRun != true else {
-            guard let survey = isRecovered ? RecoverySurvey() : await awaitSurvey() else { return answer(.planning) }
             await add(survey, to: &plan, for: server)
             return answer(isRecovered ? .recovered : .withoutQuorum, plan)
         }
@@ -171,6 +173,10 @@ actor RegionRecovery {
         (plan.archiveGTIDSet, plan.abandonedGTIDSet) = ("\(survey.taken)", "\(survey.abandoned.subtracting(inherited))")
         plan.warnings += decision.consequencesOfClaim(for: heir)
         plan.archiveProblem = survey.archiveProblem
+    }
+
+    /// A commit that has just been archived shows that the other region runs, unless its nodes were still heard at that time.
+    private func addSignOfLife(in survey: RecoverySurvey, to plan: inout RecoveryPlan) {
         guard let time = survey.archivedAt, let interval = state.settings.archive?.intervalMilliseconds else { return }
         let age = UnixTime.now.seconds - min(UnixTime.now.seconds, time)
         if age <= interval / 1000 + Self.clockMargin, age + Self.clockMargin < plan.silentSeconds ?? .max {

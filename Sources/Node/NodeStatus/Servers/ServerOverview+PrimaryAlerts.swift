@@ -26,7 +26,14 @@ extension ServerOverview {
 
     /// Ends a sentence with the command that replaces the current primary.
     private func failoverCommand(isForced: Bool) -> String {
-        decision.candidateAfterReset.map(Self.resetCommand) ?? "kingbus-ctl failover\(isForced ? " --force" : "").\(lastResort)"
+        let options = (isForced ? " --force" : "") + (standbyCandidate.map { " --to \($0)" } ?? "")
+        return decision.candidateAfterReset.map(Self.resetCommand) ?? "kingbus-ctl failover\(options).\(lastResort)"
+    }
+
+    /// A server of the standby region, if only such servers can be promoted. A command that does not name one is refused then.
+    private var standbyCandidate: String? {
+        guard decision.candidates(besides: decision.primaryName).isEmpty else { return nil }
+        return settings.servers.first { decision.reasonInRegion(of: $0) != nil && decision.reasonNotToChoose($0) == nil }?.name
     }
 
     /// Advice with a leading space if servers respond, but `failover --force` would refuse all of them; otherwise empty.
@@ -46,7 +53,8 @@ extension ServerOverview {
         let leadersReason = showsLeader ? "the leader \(cluster.leader ?? "") is waiting for \(waitsFor)" : nil
         let reason = decision.reasonOfLoss ?? decision.reasonNotToReplace ?? leadersReason ?? reasonForNoCandidate
         let other = view.lossRisk == nil ? "Or promote" : "If you accept that confirmed commits may be lost, promote"
-        let command = failoverCommand(isForced: view.lossRisk != nil)
+        // Only `--force` overrides a switchover.
+        let command = failoverCommand(isForced: view.lossRisk != nil || settings.primary?.step == .leaving)
         // A running server that blocks all logins also looks unreachable. The leader's `upstream_silent` has the hint for that case.
         let start = cluster.leaderReport?.alerts.contains { $0.has(.upstreamSilent) } == true ? "If it is down, start" : "Start"
         let progress =
@@ -66,6 +74,7 @@ extension ServerOverview {
     /// Why an automatic failover has no candidate, as a clause; nil if it has one.
     var reasonForNoCandidate: String? {
         guard decision.automaticCandidates.isEmpty else { return nil }
+        if standbyCandidate != nil { return "only a server in the standby region can be promoted" }
         return decision.candidates(besides: decision.primaryName).isEmpty
             ? "no other server can be promoted" : "no other server in the primary's zone can be promoted"
     }

@@ -103,8 +103,9 @@ struct CauseTable {
     /// Whether an alert reports that the leader's disk, or those of a majority, take nothing more.
     func stopsStoring(_ alert: AlertAnswer) -> Bool {
         guard alert.has(anyOf: [.diskSpace, .diskStalled]), let subject = alert.subject else { return false }
+        let stalled = voters.filter { voter in status.alerts.contains { $0.has(.diskStalled) && $0.subject == voter.name } }
         return [status.leader, AlertSubject.cluster].contains(subject)
-            || alert.has(.diskStalled) && 2 * status.alerts.count { $0.has(.diskStalled) } > status.members.count
+            || alert.has(.diskStalled) && stalled.contains { $0.name == subject } && 2 * stalled.count > voters.count
     }
 
     private func stopsReading(_ alert: AlertAnswer) -> Bool {
@@ -123,13 +124,12 @@ struct CauseTable {
             && status.alerts.contains { $0.has(.serverLogin) && $0.subject == alert.subject }
     }
 
-    private var hasMajority: Bool {
-        let voters = status.members.filter { $0.role != .learner }
-        return 2 * voters.count(where: \.reachable) > voters.count
-    }
+    private var voters: [MemberStatus] { status.members.filter { $0.role != .learner } }
+
+    private var hasMajority: Bool { 2 * voters.count(where: \.reachable) > voters.count }
 
     /// The servers that may become the primary if they are sound.
-    private var candidates: [ServerStatus] { servers.filter { $0.role != .primary && $0.priority > 0 } }
+    private var candidates: [ServerStatus] { servers.filter { $0.role != .primary && $0.priority > 0 && !status.isStandby($0.name) } }
 
     /// A replica that only differs can still be promoted.
     private func isUnfit(_ alert: AlertAnswer) -> Bool { alert.has(anyOf: Self.unfit) || alert.has(.serverRows, .filter) }
