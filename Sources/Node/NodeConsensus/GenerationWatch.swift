@@ -16,11 +16,10 @@ package final class GenerationWatch: Sendable {
         package var gtids: GTIDSet
         /// The first and the last commit, in seconds since 1970; nil if the node could not read them.
         package var times: ClosedRange<UInt64>?
-        /// The binlog files on the node's host that contain them.
-        package var files: [String]
+        package var copy: AbandonedTransactions.Copy
 
-        package init(node: String, gtids: GTIDSet, times: ClosedRange<UInt64>?, files: [String]) {
-            (self.node, self.gtids, self.times, self.files) = (node, gtids, times, files)
+        package init(node: String, gtids: GTIDSet, times: ClosedRange<UInt64>?, copy: AbandonedTransactions.Copy) {
+            (self.node, self.gtids, self.times, self.copy) = (node, gtids, times, copy)
         }
     }
 

@@ -78,9 +78,8 @@ final class FailoverEnvironment: Sendable {
 
     private func generations(after claimed: Generation) -> FailoverObservation.Generations {
         let watch = consensus.generations
-        let reports = watch.abandoned.map { report in
-            let place = report.files.isEmpty ? "" : "in \(report.files.joined(separator: ", "))"
-            return AbandonedTransactions(generation: claimed, holder: report.node, gtids: report.gtids, times: report.times, place: place)
+        let reports = watch.abandoned.map {
+            AbandonedTransactions(generation: claimed, holder: $0.node, gtids: $0.gtids, times: $0.times, copy: $0.copy)
         }
         return FailoverObservation.Generations(isReplaced: watch.replacement != nil, signsOfLife: watch.signsOfLife, reports: reports)
     }

@@ -16,17 +16,19 @@ package struct FormerMemberCall: Codable, Hashable, Sendable {
         package var obstacle: String?
         private var gtids: String?
         private var times: ClosedRange<UInt64>?
-        private var files: [String]?
+        private var inputs: String?
+        private var inputsAfterReturn: String?
 
         package init() {}
 
         /// See ``GenerationWatch/Abandoned``.
-        package mutating func report(_ abandoned: GTIDSet, times: ClosedRange<UInt64>?, files: [String]) {
-            (gtids, self.times, self.files) = ("\(abandoned)", times, files)
+        package mutating func report(_ abandoned: GTIDSet, times: ClosedRange<UInt64>?, copy: AbandonedTransactions.Copy) {
+            (gtids, self.times, inputs, inputsAfterReturn) = ("\(abandoned)", times, copy.inputs, copy.inputsAfterReturn)
         }
 
         fileprivate func abandoned(at node: String) -> GenerationWatch.Abandoned? {
-            gtids.flatMap { try? GTIDSet(parsing: $0) }.map { .init(node: node, gtids: $0, times: times, files: files ?? []) }
+            let copy = AbandonedTransactions.Copy(node: node, inputs: inputs ?? "", inputsAfterReturn: inputsAfterReturn ?? "")
+            return gtids.flatMap { try? GTIDSet(parsing: $0) }.map { .init(node: "node \(node)", gtids: $0, times: times, copy: copy) }
         }
 
         package func encoded() -> [UInt8] { (try? JSONEncoder().encode(self)).map(Array.init) ?? [] }
@@ -111,7 +113,7 @@ extension Peers {
         }.cascadeFailure(to: outcome)
         let (hello, bytes) = try await outcome.futureResult.get()
         let response = bytes.flatMap { try? JSONDecoder().decode(FormerMemberCall.Response.self, from: Data($0)) }
-        if let abandoned = response?.abandoned(at: "node \(hello.name)") { generations.record(abandoned) }
+        if let abandoned = response?.abandoned(at: hello.name) { generations.record(abandoned) }
         return (hello, response)
     }
 

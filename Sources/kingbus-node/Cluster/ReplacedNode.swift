@@ -90,15 +90,18 @@ actor ReplacedNode {
         }
         response.isReturning = isAdmitted
         guard let own else { return response }
-        response.report(own, times: times, files: place(of: holding, for: sighting.generation).map { [$0] } ?? [])
+        response.report(own, times: times, copy: copy(of: holding, for: sighting.generation))
         return response
     }
 
-    /// The new cluster stores this text once, so it must also be true after the node's return.
-    private func place(of segments: [Segment], for generation: Generation) -> String? {
-        guard let first = segments.first, let last = segments.last?.path.split(separator: "/").last else { return nil }
-        return first.path + (segments.count > 1 ? " to \(last)" : "")
-            + " (in \(log.abandonedDirectory(for: generation)) after the node is added again)"
+    /// The new cluster stores this once, so it also has the place after the node's return.
+    private func copy(of segments: [Segment], for generation: Generation) -> AbandonedTransactions.Copy {
+        guard let path = segments.first?.path, let slash = path.lastIndex(of: "/") else { return AbandonedTransactions.Copy() }
+        func inputs(in directory: String) -> String {
+            ShellText.word(directory) + (segments.count == 1 ? String(path[slash...]) : "/*.binlog")
+        }
+        return AbandonedTransactions.Copy(
+            inputs: inputs(in: String(path[..<slash])), inputsAfterReturn: inputs(in: log.abandonedDirectory(for: generation)))
     }
 
     /// - Returns: why the node cannot return; nil if it restarts in a moment.

@@ -55,7 +55,9 @@ struct RecoveryRulesTests {
                     view.log.formUnion(generation.firstTransaction)
                 case .perform(.findHarmless(let gtids), let name): view[name].evidence.inspected.formUnion(gtids)
                 case .perform(.saveAbandoned(let gtids), let name):
-                    (view[name].evidence.savedGTIDs, view[name].evidence.saved) = (gtids, .init(times: 60...120, place: "in /data/x"))
+                    (view[name].evidence.savedGTIDs, view[name].evidence.saved) = (
+                        gtids, .init(times: 60...120, copy: .init(node: "n1", inputs: "/data/x/*"))
+                    )
                 case let other: return other
                 }
             }
@@ -182,8 +184,11 @@ struct RecoveryRulesTests {
         site.view["db1"].facts = nil
         let text =
             "server db1 had 2 transactions that the recovered cluster lacks: \(abandoned), "
-            + "committed from 1970-01-01T00:01:00Z to 1970-01-01T00:02:00Z; saved in /data/x"
+            + "committed from 1970-01-01T00:01:00Z to 1970-01-01T00:02:00Z; saved on node n1 in /data/x/*"
         #expect(site.overview.abandonedAlerts.map(\.message) == [text])
+        let command =
+            "binlog-inspect /data/x/* --schema \(try #require(site.settings.failover["db2"]).url) --gtid \(abandoned) --format sql"
+        #expect(site.overview.abandonedAlerts.first?.hint.contains(command) == true)
         _ = site.settings.unregister("db1")
         site.view.settings = site.settings.failover
         #expect(site.overview.abandonedAlerts.isEmpty)

@@ -4,7 +4,19 @@ import Common
 ///
 /// Clients may have been told that they are committed. So they are never merged, and are rolled back only on an operator's request.
 package struct AbandonedTransactions: Hashable, Sendable {
-    private static let maxPlaceBytes: Int = 400
+    /// Where they are saved.
+    package struct Copy: Hashable, Sendable {
+        /// The node on whose host the files are; empty for an archive.
+        package var node: String
+        /// The inputs of `binlog-inspect`, as words of a shell; empty if they are not saved.
+        package var inputs: String
+        /// The inputs once a replaced node is a member again; empty if the files do not move.
+        package var inputsAfterReturn: String
+
+        package init(node: String = "", inputs: String = "", inputsAfterReturn: String = "") {
+            (self.node, self.inputs, self.inputsAfterReturn) = (node, inputs, inputsAfterReturn)
+        }
+    }
 
     /// The generation that has continued without them.
     package var generation: Generation
@@ -13,20 +25,18 @@ package struct AbandonedTransactions: Hashable, Sendable {
     package var gtids: GTIDSet
     /// The first and the last commit, in seconds since 1970; nil if they are not known.
     package var times: ClosedRange<UInt64>?
-    /// The files that contain them. It completes "they are saved …", and is empty if there are none.
-    package var place: String
+    package var copy: Copy
     /// When they were found, in seconds since 1970, if they were new, and no registered server could have them. Otherwise nil.
     package internal(set) var orphanedAt: UInt64?
 
-    package init(generation: Generation, holder: String, gtids: GTIDSet, times: ClosedRange<UInt64>? = nil, place: String = "") {
-        (self.generation, self.holder, self.gtids, self.times) = (generation, holder, gtids, times)
-        self.place = place.shortened(to: Self.maxPlaceBytes)
+    package init(generation: Generation, holder: String, gtids: GTIDSet, times: ClosedRange<UInt64>? = nil, copy: Copy = Copy()) {
+        (self.generation, self.holder, self.gtids, self.times, self.copy) = (generation, holder, gtids, times, copy)
     }
 
     fileprivate mutating func add(_ later: AbandonedTransactions) {
         gtids.formUnion(later.gtids)
         orphanedAt = later.orphanedAt ?? orphanedAt
-        if !later.place.isEmpty { place = later.place }
+        if !later.copy.inputs.isEmpty { copy = later.copy }
         guard let new = later.times else { return }
         times = min(times?.lowerBound ?? .max, new.lowerBound)...max(times?.upperBound ?? 0, new.upperBound)
     }
@@ -70,7 +80,7 @@ extension FailoverSettings {
 extension AbandonedTransactions {
     private enum Tag {
         static let generation: UInt16 = 1, holder: UInt16 = 2, gtids: UInt16 = 3, firstTime: UInt16 = 4, lastTime: UInt16 = 5
-        static let place: UInt16 = 6, orphanedAt: UInt16 = 7
+        static let inputs: UInt16 = 6, orphanedAt: UInt16 = 7, node: UInt16 = 8, inputsAfterReturn: UInt16 = 9
     }
 
     func encoded() -> [UInt8] {
@@ -80,8 +90,10 @@ extension AbandonedTransactions {
         writer.field(Tag.gtids, gtids.encoded())
         writer.field(Tag.firstTime, times?.lowerBound)
         writer.field(Tag.lastTime, times?.upperBound)
-        writer.field(Tag.place, place)
+        writer.field(Tag.inputs, copy.inputs)
         writer.field(Tag.orphanedAt, orphanedAt)
+        writer.field(Tag.node, copy.node)
+        writer.field(Tag.inputsAfterReturn, copy.inputsAfterReturn)
         return writer.bytes
     }
 
@@ -98,7 +110,9 @@ extension AbandonedTransactions {
             case Tag.firstTime: first = try fields.integer(value)
             case Tag.lastTime: last = try fields.integer(value)
             case Tag.orphanedAt: orphanedAt = try fields.integer(value)
-            case Tag.place: place = value.string
+            case Tag.inputs: copy.inputs = value.string
+            case Tag.node: copy.node = value.string
+            case Tag.inputsAfterReturn: copy.inputsAfterReturn = value.string
             default: throw fields.unknownField()
             }
         }

@@ -100,7 +100,8 @@ struct ArchiveGenerations {
             url.timeline = id.description
             let gtids = branches[id]?.gtids.subtracting(state.executed) ?? GTIDSet()
             host.generations.record(
-                GenerationWatch.Abandoned(node: "the archive timeline \(id)", gtids: gtids, times: nil, files: ["\(url)"]))
+                GenerationWatch.Abandoned(
+                    node: "the archive timeline \(id)", gtids: gtids, times: nil, copy: .init(inputs: ShellText.word("\(url)"))))
         }
         comparisonPause = min(2 * comparisonPause, Self.comparisonMilliseconds.upperBound)
         return comparisonPause

@@ -88,7 +88,7 @@ struct ComparisonRules: ServerRuleList {
     private var hold: Action? {
         let saved = record.evidence.saved
         let transactions = AbandonedTransactions(
-            generation: view.settings.generation, holder: "server \(name)", gtids: abandoned, times: saved.times, place: saved.place)
+            generation: view.settings.generation, holder: "server \(name)", gtids: abandoned, times: saved.times, copy: saved.copy)
         var hold = FailoverDecision.Hold(
             name: name, surplus: decision.rolledBackGTIDs(at: server, facts),
             reason: "it has transactions that only the cluster from before the recovery had: \(extra.brief)", cause: .ownTransactions)
@@ -170,6 +170,7 @@ extension AbandonedTransactions {
         let count = gtids.count == 1 ? "1 transaction" : "\(gtids.count) transactions"
         let period = times.map { ", committed from \(UnixTime.text($0.lowerBound)) to \(UnixTime.text($0.upperBound))" } ?? ""
         return "\(holder) had \(count) that the recovered cluster lacks: \(gtids.brief)\(period)"
-            + (place.isEmpty ? "" : "; saved \(place)")
+            + (copy.inputs.isEmpty ? "" : "; saved \(copy.node.isEmpty ? "" : "on node \(copy.node) ")in \(copy.inputs)")
+            + (copy.inputsAfterReturn.isEmpty ? "" : ", and after the node's return in \(copy.inputsAfterReturn)")
     }
 }

@@ -69,7 +69,7 @@ enum ServerTask: Hashable, Sendable {
     /// The result of ``saveAbandoned(_:)``; the names are those of ``AbandonedTransactions``.
     struct Saved: Hashable, Sendable {
         var times: ClosedRange<UInt64>?
-        var place = ""
+        var copy = AbandonedTransactions.Copy()
     }
 
     struct Outcome: Hashable, Sendable {
@@ -243,6 +243,9 @@ extension ServerTask.Saved {
         try found.read(at: target)
         // The binlog may have none of them: they are purged, or only in the relay log.
         let stored = found.gtids.subtracting(found.unread)
-        self.init(times: found.times, place: stored.isEmpty ? "" : try ErrantCopy(of: stored, at: target).place)
+        self.init(times: found.times)
+        if !stored.isEmpty {
+            copy = AbandonedTransactions.Copy(node: target.tools.node, inputs: try ErrantCopy(of: stored, at: target).inputs)
+        }
     }
 }

@@ -45,6 +45,9 @@ struct ErrantCopy {
     /// Completes "it is saved …".
     var place: String { target.tools.place(of: directory) }
 
+    /// The ``files`` as a word of a shell.
+    var inputs: String { "\(ShellText.word(directory))/surplus.[0-9]*" }
+
     /// The first transaction in the server's binlog that changes data after the first change of this copy; nil if there is none.
     func laterChange(besides ignored: GTIDSet) throws(ServerTaskError) -> GTID? {
         guard let start = outline.firstChange else { return nil }

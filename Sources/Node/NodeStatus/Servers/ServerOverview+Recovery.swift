@@ -51,12 +51,25 @@ extension ServerOverview {
             } else {
                 return nil
             }
+            var shown = transactions
+            if !shown.copy.inputsAfterReturn.isEmpty, cluster.membership.members.contains(where: { $0.name == transactions.copy.node }) {
+                shown.copy = AbandonedTransactions.Copy(node: shown.copy.node, inputs: shown.copy.inputsAfterReturn)
+            }
             return AlertAnswer(
-                code: .transactionsAbandoned, subject: transactions.holder, message: transactions.summary,
+                code: .transactionsAbandoned, subject: transactions.holder, message: shown.summary,
                 hint: "They may have been confirmed to clients, so reapply the changes you need on the primary. "
-                    + "The files also have other transactions, so print these as SQL with: binlog-inspect --format sql --gtid \(transactions.gtids) FILE…. "
-                    + ending)
+                    + printingAdvice(for: shown) + ending)
         }
+    }
+
+    /// A sentence with the command that prints the transactions as SQL; empty if they are not saved. By default, a binlog has no column names.
+    private func printingAdvice(for transactions: AbandonedTransactions) -> String {
+        let copy = transactions.copy
+        guard !copy.inputs.isEmpty else { return "" }
+        let schema = settings.openPrimary.map { " --schema \(ShellText.word($0.url))" } ?? ""
+        let place = copy.node.isEmpty ? "" : " as root on the host of \(copy.node)"
+        return "To print them as SQL, set MYSQL_PWD to the Kingbus account's password, and run\(place): "
+            + "binlog-inspect \(copy.inputs)\(schema) --gtid \(transactions.gtids) --format sql. "
     }
 
     /// For how long an alert names abandoned transactions that no registered server has: an operator has nothing to do that would end it.
