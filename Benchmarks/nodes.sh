@@ -79,11 +79,15 @@ seconds_between() { calculate "$2 - $1"; }
 
 # MySQL servers
 
+# The network namespaces of the servers that have their own, by port.
+port_spaces=()
+
 # sql_at PORT OPTION…
 sql_at() {
     local port=$1
     shift
-    "$home/bin/mysql" --host=127.0.0.1 --port="$port" --user=root --ssl-mode=DISABLED --batch --skip-column-names --delimiter=// "$@"
+    ${port_spaces[port]:+nsenter "--net=${port_spaces[port]}"} \
+        "$home/bin/mysql" --host=127.0.0.1 --port="$port" --user=root --ssl-mode=DISABLED --batch --skip-column-names --delimiter=// "$@"
 }
 sql() { sql_at "$primary_port" "$@"; }
 
@@ -91,7 +95,8 @@ sql() { sql_at "$primary_port" "$@"; }
 start_server() {
     local server=$1 port=$2 id=$3
     shift 3
-    "$home/bin/server" "$folder/$server" --port="$port" --server-id="$id" --loose-innodb-redo-log-capacity=1G --innodb-flush-method=O_DIRECT \
+    ${port_spaces[port]:+nsenter "--net=${port_spaces[port]}"} \
+        "$home/bin/server" "$folder/$server" --port="$port" --server-id="$id" --loose-innodb-redo-log-capacity=1G --innodb-flush-method=O_DIRECT \
         "$@" >"$folder/$server.log" 2>&1 </dev/null &
     server_pid=$!
 }

@@ -47,8 +47,13 @@ create_pause_tables() {
 
 # One change
 
-count_commits() { wc -l <"$folder/commits"; }
-has_commits() { [ "$(count_commits)" -ge "$1" ]; }
+# These functions read the output of steady-writer in the file commits. With several clients, the last argument is the suffix of a client's file.
+count_commits() { wc -l <"$folder/commits${1:-}"; }
+has_commits() { [ "$(count_commits "${2:-}")" -ge "$1" ]; }
+longest_pause() { awk 'NR > 1 && $2 - last > longest { longest = $2 - last } { last = $2 } END { printf "%.4f", longest }' "$folder/commits${1:-}"; }
+
+# missing_commits SERVER [SUFFIX]: prints the ids of the reported commits that it lacks.
+missing_commits() { comm -23 <(cut -d ' ' -f 1 "$folder/commits${2:-}" | sort) <(site_sql "$1" "SELECT id FROM shop.orders" | sort); }
 
 # measure_pause KEY COMMAND…: records the longest time between two commits while the command makes a change.
 measure_pause() {
@@ -60,8 +65,8 @@ measure_pause() {
     "${@:2}" >/dev/null
     wait_for_process "$client" 300 "commits after the change" has_commits $(($(count_commits) + commits_after_change))
     end_process TERM "$client"
-    record "$key" "$(awk 'NR > 1 && $2 - last > longest { longest = $2 - last } { last = $2 } END { printf "%.4f", longest }' "$folder/commits")"
-    lost=$(comm -23 <(cut -d ' ' -f 1 "$folder/commits" | sort) <(site_sql proxy "SELECT id FROM shop.orders" | sort) | wc -l)
+    record "$key" "$(longest_pause)"
+    lost=$(missing_commits proxy | wc -l)
     [ "$lost" -eq 0 ] || fail "$key: $lost reported commits are not at the primary"
     note "$key: $(latest "$key")"
 }

@@ -25,14 +25,24 @@ start_site_server() {
     site_pids[$site.$1]=$server_pid
 }
 
-# start_site_servers OPTION…: starts three empty servers. The user bench has no password, and may use the database shop of db1.
+reserve_site_ports() {
+    local base
+    [ -z "${site_bases[$site]:-}" ] || return 0
+    reserve_block
+    site_bases[$site]=$base
+}
+
+# start_site_servers OPTION…: starts three empty servers.
 start_site_servers() {
-    local base server
-    if [ -z "${site_bases[$site]:-}" ]; then
-        reserve_block
-        site_bases[$site]=$base
-    fi
+    local server
+    reserve_site_ports
     for server in "${site_servers[@]}"; do start_site_server "$server" "$@"; done
+    prepare_site_servers
+}
+
+# prepare_site_servers: waits until they answer. The user bench has no password, and may use the database shop of db1.
+prepare_site_servers() {
+    local server
     for server in "${site_servers[@]}"; do
         wait_for_process "${site_pids[$site.$server]}" 120 "$server to answer" site_sql "$server" "DO 1"
         check_settings "sites: servers" "$(port_of "$server")" version sync_binlog=1 innodb_flush_log_at_trx_commit=1

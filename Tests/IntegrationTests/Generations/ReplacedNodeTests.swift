@@ -104,6 +104,46 @@ extension IntegrationTests {
             }
         }
 
+        @Test("a recovery with a clock that is a year ahead stops the true cluster, whose next recovery passes it")
+        func wrongClock() async throws {
+            let site = try await Site.forFailover(layout: .loopback)
+            let (n1, n3, ctl) = (site.cluster["n1"], site.cluster["n3"], try Repository.program("kingbus-ctl"))
+            try await site.stopBackupNode()
+            let library = site.folder.path("clock.so")
+            let source = try site.folder.write(Self.clockOfNextYear, to: "clock.c")
+            try await Command.succeed("/usr/bin/env", ["clang", "-shared", "-fPIC", "-o", library, source, "-ldl"])
+            try await Command.succeed(
+                ctl, ["recover", "--force-new-cluster", n3.dataDirectory, "--yes"], environment: ["LD_PRELOAD": library])
+            try n3.launch()
+            try await n3.force(to: "db1")
+            for name in ["n1", "n2"] { try await site.cluster[name].waitToBeReplaced() }
+            try await site.commit(1...1, at: "db1")
+            let wrongEpoch = try await site.report().primary.epoch
+            #expect(Double(wrongEpoch) > Date.now.timeIntervalSince1970 + 300 * 86400)
+
+            try await n1.stop()
+            try await Command.succeed(ctl, ["recover", "--force-new-cluster", n1.dataDirectory, "--yes"])
+            try n1.launch()
+            try await n1.force(to: "db1")
+            try await n3.waitToBeReplaced()
+            try await site.commit(2...2, at: "db1")
+            #expect(try await site.report().primary.epoch > wrongEpoch)
+            #expect(try await site["db1"].value("SELECT GROUP_CONCAT(id ORDER BY id) FROM safe.t") == "1,2")
+        }
+
+        private static let clockOfNextYear = """
+            #define _GNU_SOURCE
+            #include <dlfcn.h>
+            #include <time.h>
+
+            int clock_gettime(clockid_t clock, struct timespec *time) {
+                int result = ((int (*)(clockid_t, struct timespec *))dlsym(RTLD_NEXT, "clock_gettime"))(clock, time);
+                if (clock == CLOCK_REALTIME) time->tv_sec += 365 * 86400;
+                return result;
+            }
+
+            """
+
         @Test("apply adds the replaced nodes of the file again")
         func apply() async throws {
             let site = try await ShortWay(in: TemporaryFolder("replaced"))

@@ -10,35 +10,39 @@ final class ShortWay: JudgedSite {
     /// The first three are in the file. The last one can replace one of them.
     let hosts: [String]
     let clientSpace: NetworkNamespace?
+    /// The port for writers of each proxy.
+    let proxyPort = FreePort.next()
+    private let machines: [String: NamespaceNetwork.Machine]
     /// Nil for the present release.
     private let programs: Mutex<String?>
-    private let proxyPort = FreePort.next()
     private let processes = Mutex<[String: ChildProcess]>([:])
 
     /// - Parameters:
     ///   - options: for all servers.
     ///   - place: another network for everything, and the nodes' addresses there.
+    ///   - machines: by name, for the servers, nodes and proxies that have a network of their own.
+    ///   - members: the number of hosts that `init` gets.
     ///   - programs: the folder with the programs of another release.
     init(
         in folder: TemporaryFolder, servers count: Int = 2, options: [String] = [],
-        at place: (space: NetworkNamespace, hosts: [String])? = nil,
+        at place: (space: NetworkNamespace, hosts: [String])? = nil, machines: [String: NamespaceNetwork.Machine] = [:], members: Int = 3,
         programs: String? = nil, isEncrypting: Bool = false
     ) async throws {
         let space = place?.space
-        (self.folder, clientSpace) = (folder, space)
+        (self.folder, clientSpace, self.machines) = (folder, space, machines)
         self.programs = Mutex(programs)
         let network = "127.\(Int.random(in: 64..<256)).\(Int.random(in: 0..<256))"
         hosts = place?.hosts ?? (1...4).map { "\(network).\($0)" }
         @Sendable func start(_ name: String) async throws -> MySQLServer {
             let encryption = isEncrypting ? Site.encryptingOptions(keyring: folder.path("\(name).keyring")) : []
-            return try await .start(
-                name, release: isEncrypting ? .v80 : .default, options: Site.plainOptions + options + encryption, in: space)
+            let all = Site.plainOptions + options + encryption + (machines[name] == nil ? [] : ["--bind-address=*"])
+            return try await .start(name, release: isEncrypting ? .v80 : .default, options: all, in: machines[name]?.space ?? space)
         }
         async let primary = start("db1")
         var replicas: [MySQLServer] = []
         for number in 2...count { replicas.append(try await start("db\(number)")) }
         servers = [try await primary] + replicas
-        try await succeed("init", "shop", "--nodes", hosts.prefix(3).joined(separator: ","))
+        try await succeed("init", "shop", "--nodes", hosts.prefix(members).joined(separator: ","))
         try await servers[0].query(contentsOf: folder.path("shop/user.sql"))
         try await servers[0].execute(
             """
@@ -46,7 +50,7 @@ final class ShortWay: JudgedSite {
             CREATE USER app; CREATE DATABASE safe; CREATE TABLE safe.t (id INT PRIMARY KEY); GRANT ALL ON safe.* TO app
             """)
         for replica in replicas {
-            try await replica.replicate(fromPort: servers[0].port, as: Site.plainReplicaUser)
+            try await replica.replicate(fromPort: servers[0].port, of: address(of: "db1"), as: Site.plainReplicaUser)
             try await replica.waitToApply(try await servers[0].executedGTIDSet())
         }
     }
@@ -58,7 +62,7 @@ final class ShortWay: JudgedSite {
 
     /// Writes the cluster's file.
     func describe(nodes: some Sequence<String>, more: String = "", in directory: String = "shop") throws {
-        let lines = servers.map { "  \($0.name): mysql://kingbus@127.0.0.1:\($0.port)\n" }
+        let lines = servers.map { "  \($0.name): mysql://kingbus@\(address(of: $0.name)):\($0.port)\n" }
         _ = try folder.write(
             """
             cluster: shop
@@ -83,10 +87,12 @@ final class ShortWay: JudgedSite {
 
     /// Runs kingbus-ctl in the folder above `shop`.
     ///
-    /// - Parameter person: each one knows other clusters.
-    func control(_ arguments: [String], as person: String = "ann") async throws -> CommandResult {
+    /// - Parameters:
+    ///   - person: each one knows other clusters.
+    ///   - space: the network of that person; nil for the ``clientSpace``.
+    func control(_ arguments: [String], as person: String = "ann", from space: NetworkNamespace? = nil) async throws -> CommandResult {
         let (program, all) = NetworkNamespace.command(
-            "/usr/bin/env", ["-C", folder.path("."), try path(of: "kingbus-ctl")] + arguments, in: clientSpace)
+            "/usr/bin/env", ["-C", folder.path("."), try path(of: "kingbus-ctl")] + arguments, in: space ?? clientSpace)
         return try await Command.run(
             program, all,
             environment: ["XDG_CONFIG_HOME": folder.path(person), "MYSQL_PWD": nil], within: .seconds(600))
@@ -135,7 +141,7 @@ final class ShortWay: JudgedSite {
     func kill(_ name: String) async { await processes.withLock { $0.removeValue(forKey: name) }?.kill() }
 
     private func start(_ name: String, _ program: String, _ arguments: [String]) throws {
-        let (executable, all) = NetworkNamespace.command(try path(of: program), arguments, in: clientSpace)
+        let (executable, all) = NetworkNamespace.command(try path(of: program), arguments, in: machines[name]?.space ?? clientSpace)
         let process = try ChildProcess(executable, all, standardError: folder.path("\(name).log"))
         processes.withLock { $0[name] = process }
     }
@@ -144,6 +150,10 @@ final class ShortWay: JudgedSite {
     func startNodes(more: String = "", flags: [String] = []) async throws {
         try describe(nodes: hosts.prefix(3), more: more)
         for host in hosts.prefix(3) { try await startNode(host, flags: flags) }
+        try await waitForFeatureLevel()
+    }
+
+    func waitForFeatureLevel() async throws {
         try await waitFor("the feature level", "status", "-o", "json") { $0.text.contains(/"feature_level":([7-9]|\d\d)/) }
     }
 
@@ -154,15 +164,20 @@ final class ShortWay: JudgedSite {
     func start(more: String = "", flags: [String] = []) async throws -> String {
         try await startNodes(more: more, flags: flags)
         let printed = try await succeed("apply", "shop/shop.yaml", "--yes")
-        try await install(on: "app", "shop/client.bundle")
-        let files = folder.path("app/etc/kingbus/shop")
-        let ports = ["--writers", "127.0.0.1:\(proxyPort)", "--readers", "127.0.0.1:\(FreePort.next())", "--state-file", "\(files)/state"]
-        let admin = hosts.prefix(3).map { "https://\($0):8707" }.joined(separator: ",")
-        try start(
-            "proxy", "kingbus-ctl",
-            ["proxy", "--admin", admin, "--token-file", "\(files)/read-token", "--tls-ca", "\(files)/ca.pem"] + ports)
+        try await startProxy(for: hosts.prefix(3))
         try await waitUntilHealthy()
         return printed
+    }
+
+    /// - Parameter machine: the folder with its files.
+    func startProxy(_ name: String = "proxy", on machine: String = "app", for nodes: some Sequence<String>) async throws {
+        try await install(on: machine, "shop/client.bundle")
+        let files = folder.path("\(machine)/etc/kingbus/shop")
+        let ports = ["--writers", "127.0.0.1:\(proxyPort)", "--readers", "127.0.0.1:\(FreePort.next())", "--state-file", "\(files)/state"]
+        let admin = nodes.map { "https://\($0):8707" }.joined(separator: ",")
+        try start(
+            name, "kingbus-ctl",
+            ["proxy", "--admin", admin, "--token-file", "\(files)/read-token", "--tls-ca", "\(files)/ca.pem"] + ports)
     }
 
     // MARK: - Waiting
@@ -191,7 +206,7 @@ final class ShortWay: JudgedSite {
 
     // MARK: - The application
 
-    func address(of name: String) -> String { "127.0.0.1" }
+    func address(of name: String) -> String { machines[name]?.address ?? "127.0.0.1" }
 
     func currentPrimary() async throws -> String? { String(try await succeed("-c", "shop", "primary").prefix { $0 != " " }) }
 

@@ -71,6 +71,8 @@ enum Habit: CaseIterable, Sendable {
 
     case archive
     case zones
+    /// A fourth server and a fourth node are in a standby region, 80 ms away.
+    case regions
     case unregisteredReplica
     case absentConsumer
     case restartedProxy

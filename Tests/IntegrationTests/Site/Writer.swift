@@ -12,6 +12,8 @@ struct Writer: Sendable {
     static let usualPause = Duration.milliseconds(isLongRun ? 0 : 100)
 
     var target: Target
+    /// The network from which it connects; nil for that of the site's clients.
+    var space: NetworkNamespace?
     /// One without a password.
     var user = "root"
     /// How long it waits for an answer.

@@ -107,7 +107,8 @@ final class WritingClients: Sendable {
         do {
             try await onThread { [self] in
                 let end = ContinuousClock.now + writer.timeout
-                var session = try SQLSession.open(as: writer.user, host: host, port: port, in: site.clientSpace, within: writer.timeout)
+                let space = writer.space ?? site.clientSpace
+                var session = try SQLSession.open(as: writer.user, host: host, port: port, in: space, within: writer.timeout)
                 _ = try commit(number, writer.transaction(number), in: &session, within: end - .now)
             }
             return nil
@@ -149,6 +150,9 @@ final class WritingClients: Sendable {
 
     /// The server that has reported each commit, by the number of its transaction.
     var reported: [Int: String] { state.withLock { $0.reported } }
+
+    /// Removes commits from ``reported``, after an operator has seen their list and has accepted their loss.
+    func abandon(_ numbers: Set<Int>) { state.withLock { state in for number in numbers { state.reported[number] = nil } } }
 
     /// All reported commits, in the order of their reports.
     var commits: [Commit] { state.withLock { $0.commits } }

@@ -16,7 +16,9 @@ final class NamespaceNetwork: Sendable {
     let members: [Machine]
     /// A machine that is not a member: that of the primary, or that of the clients.
     let outside: Machine
-    private let bridge: NetworkNamespace
+    /// Nil if no member is far away.
+    let link: LongLink?
+    private let bridges: [NetworkNamespace]
 
     /// Whether this process may create such a network, and drop packets in it.
     static func isPermitted() async -> Bool {
@@ -24,13 +26,17 @@ final class NamespaceNetwork: Sendable {
         return (try? await network.apply([.loss(perMille: 10)], to: 0)) != nil
     }
 
-    init(members count: Int) async throws {
-        bridge = try NetworkNamespace()
-        try await bridge.run("ip link add bridge0 type bridge; ip link set bridge0 up")
+    /// - Parameter far: this many members, the last ones, are at the other end of the ``link``.
+    init(members count: Int, far: Int = 0) async throws {
+        bridges = try (0...min(far, 1)).map { _ in try NetworkNamespace() }
+        for bridge in bridges { try await bridge.run("ip link add bridge0 type bridge; ip link set bridge0 up") }
+        link = far > 0 ? try await LongLink(between: bridges[0], and: bridges[1]) : nil
         var members: [Machine] = []
-        for number in 1...count { members.append(try await Self.machine("10.77.0.\(number)", at: bridge)) }
+        for number in 1...count {
+            members.append(try await Self.machine("10.77.0.\(number)", at: bridges[number > count - far ? 1 : 0]))
+        }
         self.members = members
-        outside = try await Self.machine(Self.outsideAddress, at: bridge)
+        outside = try await Self.machine(Self.outsideAddress, at: bridges[0])
     }
 
     private static func machine(_ address: String, at bridge: NetworkNamespace) async throws -> Machine {
@@ -103,4 +109,5 @@ final class NamespaceNetwork: Sendable {
 
 extension Trait where Self == ConditionTrait {
     static var needsNamespaces: Self { .enabled("needs root, network namespaces and iptables") { await NamespaceNetwork.isPermitted() } }
+    static var needsLongLink: Self { .enabled(if: LongLink.isPermitted, "needs /dev/net/tun") }
 }

@@ -45,6 +45,17 @@ struct NodeReport: Decodable {
         var count: Int
     }
 
+    struct Regions: Decodable {
+        var voting: String?
+        var standby: String?
+        var lossSeconds: Double?
+
+        enum CodingKeys: String, CodingKey {
+            case voting, standby
+            case lossSeconds = "loss_seconds"
+        }
+    }
+
     var leader: String?
     var term: UInt64
     var commitIndex: UInt64
@@ -57,9 +68,10 @@ struct NodeReport: Decodable {
     var alerts: [Alert]
     var upstream: Upstream
     var refused: [Refusal]?
+    var regions: Regions?
 
     enum CodingKeys: String, CodingKey {
-        case leader, term, members, replicas, refused
+        case leader, term, members, replicas, refused, regions
         case commitIndex = "commit_index"
         case appliedIndex = "applied_index"
         case serverID = "server_id"

@@ -40,6 +40,7 @@ enum Lives {
         let folder = FileManager.default.temporaryDirectory.appending(path: "kingbus-year/\(plan.name.replacing(" ", with: "-"))")
         let (began, logs) = (ContinuousClock.now, folder.path(percentEncoded: false))
         if plan.cutsPower, await !LoopDisk.isPermitted() { return leaveOut(plan.name, because: "its power cut needs loop devices") }
+        if plan.has(.regions), !LongLink.isPermitted { return leaveOut(plan.name, because: "its regions need /dev/net/tun") }
         say("\(plan.name): \(plan)")
         let outcome = await Life.live(plan, logs: logs)
         let result = outcome.violations.isEmpty ? "ok" : "FAILED \(outcome.violations.map { "\($0)".prefix(700) })"

@@ -28,6 +28,7 @@ extension Life {
         case .apply: return try changePriority(person)
         case .rotate: return rotate(person)
         case .switchover: return Work { [site] _ in try await site.succeed("kingbus-ctl failover", as: person) }
+        case .moveRegion: return moveRegion(person)
         case .clone, .replaceServer: return try await copyServer(person, isEmpty: job == .replaceServer)
         case .renewNode, .replaceNode: return try await replaceNode(person, keepsName: job == .renewNode)
         case .upgrade: return upgrade()
@@ -75,6 +76,21 @@ extension Life {
                 try expectTrue((result.text + result.errors).contains(/1045|denied|verweigert/), "\(server.name) accepts the old password")
             }
             try await onCall.reachHealth()
+        }
+    }
+
+    /// A single node votes in the standby region, so the site is not healthy until the move back.
+    private func moveRegion(_ person: Person) -> Work {
+        Work(leavesAlerts: true) { [site, application] _ in
+            try await site.succeed("kingbus-ctl switchover --to \(site.servers[YearSite.spareMachine].name)", as: person)
+            let moved = ContinuousClock.now
+            try await eventually("a commit after the move", within: .seconds(15).ifQuiet) { application.hasCommitted(after: moved) }
+            let report = try await site.report()
+            let home = site.servers.dropLast().first { report[$0.name]?.standing == "member" } ?? site.servers[0]
+            try await site.succeed("kingbus-ctl switchover --to \(home.name)", as: person)
+        } check: { [site] in
+            let voting = try await site.status().regions?.voting
+            try expectTrue(voting == "main", "the votes are in \(voting ?? "both regions")")
         }
     }
 
@@ -131,7 +147,7 @@ extension Life {
         Work(leavesAlerts: true) { [site, onCall] _ in
             let programs = try Repository.folder(of: "kingbus-node")
             site.state.withLock { $0.programs = programs }
-            for machine in site.members {
+            for machine in site.allMembers {
                 try await site.nodes[machine].whileDown(by: SIGTERM) { try await site.installNode(on: machine) }
                 try await eventually("the node to start") { site.nodes[machine].isRunning }
                 try await onCall.followHints { $0?.isHealthy == true }

@@ -11,12 +11,12 @@ extension Life {
             try FileManager.default.createDirectory(atPath: site.folder.path("\(person)"), withIntermediateDirectories: true)
         }
         try FileManager.default.createDirectory(atPath: site.folder.path("archive"), withIntermediateDirectories: true)
-        let addresses = site.members.map { site.network.members[$0].address }
+        let addresses = site.allMembers.map { site.network.members[$0].address }
         try await site.succeed("kingbus-ctl init shop --nodes \(addresses.joined(separator: ","))", as: .ann)
         if plan.has(.olderRelease) { try await site.succeed("age-keygen -o shop/archive.key", as: .ann) }
         try await site.succeed("cp -a shop ../bob", as: .ann)
         try site.describe()
-        for machine in site.members { try await site.installNode(on: machine) }
+        for machine in site.allMembers { try await site.installNode(on: machine) }
 
         // A filter of the binlog would leave this statement out.
         for server in [primary] + replicas { try await site.run("SET sql_log_bin = OFF; CREATE DATABASE diary", on: server) }

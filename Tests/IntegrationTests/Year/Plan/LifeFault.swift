@@ -81,6 +81,8 @@ enum LifeJob: CaseIterable, Sendable {
     /// Afterwards the colleague applies the file, with the old password in the folder.
     case rotate
     case switchover
+    /// A switchover to the server of ``Habit/regions``, and one back.
+    case moveRegion
     /// Gives a replica a new copy of the data.
     case clone
     /// The same for an empty machine.
@@ -113,7 +115,7 @@ enum LifeJob: CaseIterable, Sendable {
     var isMistake: Bool { [.stopUpstream, .lockAccount, .resetBinlog, .importDump, .bulkLoad].contains(self) }
 
     /// Whether requests of the application may fail during it, even without a fault.
-    var interruptsWrites: Bool { isMistake || self == .switchover || self == .bypass }
+    var interruptsWrites: Bool { isMistake || self == .switchover || self == .moveRegion || self == .bypass }
 }
 
 /// Ordinary work on the databases beside that of the application. It is not a fault.

@@ -38,6 +38,7 @@ extension LifeJob {
     fileprivate var alertsOfPause: [String] {
         switch self {
         case .switchover: PauseAlerts.ofChange
+        case .moveRegion: PauseAlerts.ofChange + PauseAlerts.ofLostNodes
         case .renewNode, .replaceNode, .upgrade, .backUpNode, .bypass: PauseAlerts.ofLostNodes
         case .stopUpstream: ["primary_stuck"]
         case .rotate, .lockAccount: PauseAlerts.ofLogin

@@ -12,7 +12,7 @@ extension LifePlan {
         var random = SeededGenerator(seed: seed)
         let wanted = Self.releases[Int(seed % UInt64(Self.releases.count))]
         self.init(name: "seed-\(seed)", release: installed.contains(wanted) ? wanted : .newest, servers: random.oneIn(2) ? 3 : 2)
-        habits = Habit.allCases.filter { $0 == .visitors || random.oneIn($0.rarity) }
+        habits = Habit.allCases.filter { $0 == .visitors || $0 != .regions && random.oneIn($0.rarity) }
         habits.removeAll { $0 == .taggedGTIDs && !wanted.hasTaggedGTIDs }
         tunings = Self.tunings(seed: seed)
         for host in 0..<servers {
@@ -22,7 +22,7 @@ extension LifePlan {
         if random.oneIn(3), !has(.olderRelease) {
             settings += choose(ServerSetting.hazards, at: random.below(servers), isAtStart: true, using: &random)
         }
-        var jobs = LifeJob.allCases.shuffled(using: &random)
+        var jobs = LifeJob.allCases.filter { $0 != .moveRegion }.shuffled(using: &random)
         // Nothing gives such a replica a new copy of the data.
         if has(.unregisteredReplica) { jobs.removeAll { $0 == .importDump || $0 == .bulkLoad } }
         if settings.contains(where: { $0.host == 0 && $0.setting.name.contains(/^binlog_(do|ignore)_db/) }) {
@@ -48,6 +48,16 @@ extension LifePlan {
         }
         // It comes last, because its way out deletes binlog files that a later job might need.
         if count > 3, random.oneIn(2) { episodes.append(Episode(events: [Event(fault: .lostSuccessor)])) }
+        if seed % 4 == 0, servers == 3, !has(.olderRelease) { addRegions(seed: seed) }
+    }
+
+    /// The move has its own generator, so that the other episodes are the same as without regions.
+    private mutating func addRegions(seed: UInt64) {
+        var random = SeededGenerator(seed: seed.byteSwapped)
+        habits.append(.regions)
+        // The standby region has the machine that would replace a node.
+        for index in episodes.indices where episodes[index].job == .replaceNode { episodes[index].job = .renewNode }
+        episodes.insert(episode(job: .moveRegion, using: &random), at: 1)
     }
 
     private func episode(job: LifeJob?, using random: inout SeededGenerator) -> Episode {

@@ -26,7 +26,7 @@ extension LifePlan {
         plan.settings = keep(settings)
         plan.episodes = episodes.compactMap { episode in
             var episode = episode
-            episode.job = keep([episode.job].compactMap(\.self)).first
+            episode.job = keep([episode.job].compactMap(\.self)).first { $0 != .moveRegion || plan.has(.regions) }
             episode.changes = keep(episode.changes)
             episode.workloads = keep(episode.workloads).filter { $0 != .batch || plan.has(.visitors) }
             episode.events = keep(episode.events)

@@ -38,9 +38,9 @@ extension YearSite {
 
     /// Writes the cluster's file. It is in git, so both operators have it.
     func describe() throws {
-        let (members, priority) = state.withLock { ($0.members, $0.priority) }
+        let priority = state.withLock { $0.priority }
         var lines = [
-            "cluster: shop", "nodes: [\(members.map { network.members[$0].address }.joined(separator: ", "))]", "retain-bytes: 1GiB",
+            "cluster: shop", "nodes: [\(allMembers.map { network.members[$0].address }.joined(separator: ", "))]", "retain-bytes: 1GiB",
             "password-file: kingbus.password",
             "users: {repl: {password-file: repl.password}, cdc: {password-file: repl.password}}",
             "servers:",
@@ -50,6 +50,10 @@ extension YearSite {
             lines.append("  \(server.name): {url: '\(url(of: server))', priority: \(server === servers.last ? priority : 100)\(zone)}")
         }
         lines += plan.failoverLines
+        if plan.has(.regions) {
+            let lists = [members, plan.standbyMachines].map { $0.map { "\(network.members[$0].address), \(servers[$0].name)" } }
+            lines.append("regions: {main: [\(lists[0].joined(separator: ", "))], standby: [\(lists[1].joined(separator: ", "))]}")
+        }
         if plan.has(.smallDisks) { lines.append("segment-size: 1MiB") }
         // Release 0.8.0 does not find the key by itself.
         let key = plan.has(.olderRelease) ? ", key-file: archive.key" : ""
@@ -90,7 +94,7 @@ extension YearSite {
 
     func installProxy() async throws {
         try await install("client.bundle", on: "app")
-        let (files, admin) = (folder.path("app/etc/kingbus/shop"), members.map { "https://\(network.members[$0].address):8707" })
+        let (files, admin) = (folder.path("app/etc/kingbus/shop"), allMembers.map { "https://\(network.members[$0].address):8707" })
         let options = ["--admin", admin.joined(separator: ","), "--token-file", "\(files)/read-token", "--tls-ca", "\(files)/ca.pem"]
         let (executable, arguments) = NetworkNamespace.command(
             try Repository.program("kingbus-ctl"), ["proxy", "--state-file", folder.path("app/state")] + options, in: network.outside.space)
@@ -142,7 +146,7 @@ extension YearSite {
 
     private var likelyLeaders: [Int] {
         let (sound, last) = (soundNodes, state.withLock { $0.lastLeader })
-        return sound.filter { $0 == last } + sound.filter { $0 != last } + members.filter { !sound.contains($0) && nodes[$0].isRunning }
+        return sound.filter { $0 == last } + sound.filter { $0 != last } + allMembers.filter { !sound.contains($0) && nodes[$0].isRunning }
     }
 
     private func ask<Answer: Decodable>(_ machine: Int, _ path: String, method: String = "GET", body: String? = nil) async throws -> Answer

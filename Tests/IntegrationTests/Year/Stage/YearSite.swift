@@ -3,7 +3,7 @@ import Synchronization
 import TestSupport
 
 /// The machines of a life, each in a network namespace. The first ones have a server, three have a node, and the last one can replace one of these.
-/// Operators, the proxy and the application share another machine.
+/// With ``Habit/regions``, that one is the standby region instead, with a server and a node. Operators, the proxy and the application share another machine.
 final class YearSite: Sendable {
     /// The folder with `kingbus-node` and `kingbus-ctl` of the release before this one.
     static let previousBuild = ProcessInfo.processInfo.environment["KINGBUS_PREVIOUS_BUILD"]
@@ -20,7 +20,7 @@ final class YearSite: Sendable {
         certificate() { name=$1; shift; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$name.key" -out "$name.pem" "$@"; }
         signed() { certificate "$@" -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE; }
         certificate ca -subj /CN=company
-        signed db -subj /CN=db -addext subjectAltName=IP:10.77.0.1,IP:10.77.0.2,IP:10.77.0.3
+        signed db -subj /CN=db -addext subjectAltName=IP:10.77.0.1,IP:10.77.0.2,IP:10.77.0.3,IP:10.77.0.4
         signed client -subj /CN=client
         """
     /// Undoes the global settings that would change the meaning of an administrator's statements.
@@ -32,7 +32,7 @@ final class YearSite: Sendable {
 
     /// What operators and faults change.
     struct State {
-        /// The machines in the cluster's file.
+        /// The machines in the cluster's file, without that of a standby region.
         var members = [0, 1, 2]
         /// The priority of the last server in that file.
         var priority = 100
@@ -66,7 +66,7 @@ final class YearSite: Sendable {
     /// Starts the servers, which are empty.
     init(_ plan: LifePlan) async throws {
         let folder = try TemporaryFolder("year")
-        let network = try await NamespaceNetwork(members: Self.spareMachine + 1)
+        let network = try await NamespaceNetwork(members: Self.spareMachine + 1, far: plan.standbyMachines.count)
         var lines = Self.commonLines + ["max_connections=\(plan.maxConnections)"]
         if plan.has(.clientCertificates) {
             try await Command.succeed("/usr/bin/env", ["-C", folder.path, "sh", "-ec", Self.certificates])
@@ -76,8 +76,9 @@ final class YearSite: Sendable {
         if plan.settings.contains(where: { $0.setting.name.contains("rpl_semi_sync_source") }) {
             lines.append(ServerSetting.semiSyncPlugin)
         }
+        let count = plan.servers + plan.standbyMachines.count
         let started = try await withThrowingTaskGroup(of: MySQLServer.self) { group in
-            for index in 0..<plan.servers {
+            for index in 0..<count {
                 let own = plan.settings(at: index).filter { $0.action == nil && !$0.comesAfterSchema }.compactMap(\.preparation)
                 let all = lines.filter { !own.flatMap(\.omitted).contains($0) } + ["server_id=\(index + 1)"] + own.flatMap(\.lines)
                 let space = network.members[index].space
@@ -95,8 +96,8 @@ final class YearSite: Sendable {
         let present = try Repository.folder(of: "kingbus-node")
         let programs = (plan.has(.olderRelease) ? Self.previousBuild : nil) ?? present
         state = Mutex(State(programs: programs))
-        servers = Array(started.prefix(plan.servers))
-        reports = started.dropFirst(plan.servers).first
+        servers = Array(started.prefix(count))
+        reports = started.dropFirst(count).first
         mysqld = servers.map(Service.init)
         disk = try await StalledDisk()
         self.plan = plan
@@ -129,6 +130,9 @@ final class YearSite: Sendable {
     // MARK: - Servers
 
     var members: [Int] { state.withLock { $0.members } }
+
+    /// The machines of all nodes in the cluster's file.
+    var allMembers: [Int] { members + plan.standbyMachines }
 
     func machine(of server: MySQLServer) -> Int { servers.firstIndex { $0 === server } ?? 0 }
 
@@ -182,6 +186,9 @@ final class YearSite: Sendable {
 }
 
 extension LifePlan {
+    /// The machines of the standby region. A plan with regions has three other servers, so the numbers of servers and machines agree.
+    var standbyMachines: [Int] { has(.regions) ? [YearSite.spareMachine] : [] }
+
     /// What the server of a machine has before Kingbus comes.
     func settings(at machine: Int) -> [ServerSetting] { settings.filter { $0.host == machine || $0.setting.place == .all }.map(\.setting) }
 }
