@@ -57,6 +57,16 @@ final class LeadershipPolicy: Sendable {
         }
     }
 
+    /// Lets the votes go to the other region, if its nodes could lead: nothing would bring the votes back from a node that cannot. Unless a
+    /// switchover waits, the running tasks end first, because one of them may be making the new primary writable. Call this on the loop.
+    func prepareLossOfVote(_ proceed: @escaping @Sendable () -> Void) {
+        let (settings, members) = (consensus.latestState.settings.failover, consensus.latestState.membership)
+        guard settings.regions.move != nil || !failover.isBusy, !upstream.status.isWaking, let region = settings.regionToVote(in: members),
+            observer.clusterView().reasonNotToMoveVotes(to: region, for: settings.regions.move?.server ?? settings.primary?.server) == nil
+        else { return }
+        upstream.prepareTransfer(proceed)
+    }
+
     /// Transfers leadership if this node cannot pull from a semi-synchronous primary, because of the network or a full disk, and another one can. The
     /// same holds if only another node reaches a server that could become the next primary.
     func leaveIfIsolated() {

@@ -21,7 +21,7 @@ extension FailoverDecision {
 
     /// The server to which a switchover would go: the named one, or the best one if `name` is nil. Nil if it cannot be promoted.
     package func switchoverTarget(named name: String?) -> String? {
-        let wanted = view.settings.servers.filter { !primaryName.contains($0.name) && $0.name == name ?? $0.name }
+        let wanted = view.settings.servers.filter { !primaryName.contains($0.name) && isWanted($0, for: name ?? "") }
         return ordered(wanted.filter { reasonNotToSwitch(to: $0) == nil }).first
     }
 
@@ -47,7 +47,7 @@ extension FailoverDecision {
 
     /// The servers that could replace the primary automatically.
     private var replacements: [RegisteredServer] {
-        view.settings.servers.filter { view[$0.name].state != .primary && zoneToStayIn($0) == nil && reasonNotToChoose($0) == nil }
+        view.settings.servers.filter { view[$0.name].state != .primary && reasonInPlace(of: $0) == nil && reasonNotToChoose($0) == nil }
     }
 
     /// The shortest catch-up time of the ``replacements`` that a failover prefers, in seconds; nil if none is known.

@@ -54,7 +54,7 @@ extension ServerOverview {
             return AlertAnswer(
                 code: .transactionsAbandoned, subject: transactions.holder, message: transactions.summary,
                 hint: "They may have been confirmed to clients, so reapply the changes you need on the primary. "
-                    + "The files also have other transactions, so select these: binlog-inspect --gtid \(transactions.gtids) FILE…. "
+                    + "The files also have other transactions, so print these as SQL with: binlog-inspect --format sql --gtid \(transactions.gtids) FILE…. "
                     + ending)
         }
     }
