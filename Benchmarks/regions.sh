@@ -259,7 +259,7 @@ measure_region_loss() {
     record today.regions.actual_loss.seconds "$(calculate "($last_id > $oldest_id ? $last_id - $oldest_id : 0) / 1e6")"
 }
 
-is_region_healthy_but_alone() { [ "$(region_view west status | jq -c '[.alerts[].code]')" = '["region_alone"]' ]; }
+is_region_healthy_but_alone() { [ "$(region_view west status | jq -c '[.alerts[].code] - ["no_candidate"]')" = '["region_alone"]' ]; }
 
 measure_region_return() {
     local name commands=1 clones=0 start=$EPOCHREALTIME

@@ -152,8 +152,9 @@ final class RegionSite: Sendable {
         let began = ContinuousClock.now
         let result = try await cluster.control(["-c", "shop"] + arguments, from: region.application.space)
         let time = began.duration(to: .now).milliseconds
+        let printed = result.text + result.errors.replacing(/kingbus-ctl: GET .*\n/, with: "")
         journal.add(
-            "\(region.name) $ \(arguments.joined(separator: " ")): \(result.status) after \(time) ms\n\(result.text)\(result.errors)")
+            "\(region.name) $ \(arguments.joined(separator: " ")): \(result.status) after \(time) ms\n\(printed)")
         return result
     }
 
@@ -216,14 +217,14 @@ final class RegionSite: Sendable {
     }
 
     /// Waits until exactly the nodes of the primary's region vote, the others are learners, and each replica reads from its own region. The
-    /// only alert must then be the one about a single voter.
+    /// only alerts must then be those about a region with a single node or a single server.
     func waitForRoles(primary: String) async throws {
         let voting = region(of: primary)
-        let standby = other(than: voting)
+        let (standby, alerts) = (other(than: voting), voting.nodes.count == 1 ? ["region_alone"] : [])
         try await waitForStatus("the votes in \(voting.name), and no trouble", in: voting) { report in
             report.voters == voting.nodes && report.members.count == cluster.hosts.count && report.members.allSatisfy(\.reachable)
                 && report.regions?.voting == voting.name && report.regions?.standby == standby.name && report.upstream.semiSync
-                && report.alerts.map(\.code) == (voting.nodes.count == 1 ? ["region_alone"] : [])
+                && report.alerts.map(\.code).filter { $0 != "no_candidate" || voting.servers.count > 1 } == alerts
         }
         try #require(try await self.primary().name == primary)
         for replica in cluster.servers where replica.name != primary {
