@@ -71,22 +71,15 @@ extension RegionSite {
     private func listed(in report: NodeReport) async throws -> Set<Int> {
         var numbers: Set<Int> = []
         for alert in report.alerts where alert.code == "transactions_abandoned" {
-            guard let command = alert.hint.firstMatch(of: /(binlog-inspect .*?)(?:\.? ?$|\. )/)?.1 else { continue }
-            let line = String(command).replacing("FILE…", with: files(in: alert.message).joined(separator: " "))
-            let result = try await Command.run(
-                "/bin/sh", ["-c", line], environment: ["PATH": try Repository.folder(of: "binlog-inspect")])
-            journal.add("$ \(line): \(result.status) \(result.text.suffix(300))\(result.errors)")
+            guard let command = alert.hint.firstMatch(of: /(binlog-inspect .*?)\.\s/)?.1 else { continue }
+            let (shell, arguments) = NetworkNamespace.command("/bin/sh", ["-c", String(command)], in: network.members[0].space)
+            let environment: [String: String?] = [
+                "PATH": try Repository.folder(of: "binlog-inspect"), "MYSQL_PWD": cluster.secret("shop/kingbus.password"),
+            ]
+            let result = try await Command.succeed(shell, arguments, environment: environment)
             numbers.formUnion(result.text.matches(of: /INSERT INTO `safe`.`t`[^;]*?\((\d+)\)/).compactMap { Int($0.1) })
         }
         return numbers
-    }
-
-    /// The binlog files in the directories that a message names.
-    private func files(in message: String) -> [String] {
-        message.matches(of: /\s(\/[^\s,;)]+)/).flatMap { match in
-            let names = (try? FileManager.default.subpathsOfDirectory(atPath: String(match.1))) ?? []
-            return names.filter { $0.contains(/\.binlog$|surplus\.\d+$/) }.sorted().map { "\(match.1)/\($0)" }
-        }
     }
 
     /// Readmits the servers of the standby region, and moves back there. No server may have needed a clone.
