@@ -176,7 +176,8 @@ package struct ClusterObserver: Sendable {
         let servers = serverOverview(view)
         let alerts = view.alerts(at: servers.primaryState) + (archiveOverview(view)?.alerts ?? []) + servers.alerts
         return alerts + drillOverview(view).alerts + proxies.alerts() + view.retentionAlerts(committed.snapshot.state.settings)
-            + (view.regions.isEmpty ? [] : view.regionAlerts(primary: servers.settings.openPrimary?.name, proxies: proxies.established()))
+            + (view.regions.isEmpty || servers.settings.awaitsClaim
+                ? [] : view.regionAlerts(primary: servers.settings.openPrimary?.name, proxies: proxies.established()))
     }
 
     // MARK: - This node's report

@@ -79,7 +79,8 @@ actor ReplacedNode {
         let own = call.stored.map { state.executed.subtracting(state.lost).subtracting($0) }
         let holding = own.map { Self.segments(holding: $0, among: segments, end: state) } ?? segments
         var times: ClosedRange<UInt64>?
-        if let own, !own.isEmpty { times = await self.times(of: own, in: state) }
+        // The empty transactions for what an earlier recovery has abandoned would make the loss seem much longer.
+        if let dated = own?.subtracting(state.settings.failover.covered), !dated.isEmpty { times = await self.times(of: dated, in: state) }
         if call.admits {
             // After the fork, even equal GTIDs do not prove equal transactions: a server may have been restored from a backup.
             // The earlier segments are deleted, unless they may be the only copy.

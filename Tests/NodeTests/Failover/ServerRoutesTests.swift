@@ -98,8 +98,8 @@ import Testing
         let document = try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])
         let path = try #require((document["paths"] as? [String: [String: Any]])?["/v1/servers/{name}/replica"]?["get"] as? [String: Any])
         let parameters = try #require(path["parameters"] as? [[String: Any]])
-        #expect(parameters.map { $0["in"] as? String } == ["path", "query"])
-        #expect(parameters.map { $0["name"] as? String } == ["name", "max_lag"])
-        #expect(parameters.map { $0["required"] as? Bool } == [true, false])
+        #expect(parameters.map { $0["in"] as? String } == ["path", "query", "query"])
+        #expect(parameters.map { $0["name"] as? String } == ["name", "max_lag", "region"])
+        #expect(parameters.map { $0["required"] as? Bool } == [true, false, false])
     }
 }
