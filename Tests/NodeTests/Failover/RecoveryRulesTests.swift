@@ -78,6 +78,15 @@ struct RecoveryRulesTests {
         #expect(site.view.allFacts.values.allSatisfy { $0.generation == Self.generation })
     }
 
+    @Test func `the log inherits from a writable primary whose responses are always older than its last commit`() throws {
+        var site = Site()
+        try site.commit(FailoverDecision(site.view).claim(for: "db1"))
+        site.view.log = ServerSamples.set("db1:1-12")
+        site.view.required = site.view.log
+        _ = try site.advance()
+        #expect(!site.settings.failover.isInheriting)
+    }
+
     @Test func `the newest server is promoted although it is read-only, and is writable only after the log has read it`() throws {
         var site = Site()
         for name in ["db1", "db2"] { site.restart(name) }

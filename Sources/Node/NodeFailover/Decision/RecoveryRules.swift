@@ -65,8 +65,11 @@ struct RecoveryRules: RuleList {
     /// The first transaction comes before all new commits and covers, so that a reader's GTID set shows which cluster it has followed.
     private var inherit: Action? {
         guard view.settings.isInheriting, view.isReadingBinlog, let (server, facts) = ready.first(where: { isPrimary($0.server) }),
-            !facts.isReplicating, view.required.isSubset(of: facts.expected), facts.isStored(in: view.log)
+            !facts.isReplicating, facts.isStored(in: view.log)
         else { return nil }
+        // The log can always be ahead of the last response of a busy primary. If it had lost its own transactions, it would refuse the dump.
+        let later = facts.isReadOnly ? GTIDSet() : view.required.committed(at: server.serverUUID)
+        guard view.required.subtracting(later).isSubset(of: facts.expected) else { return nil }
         let first = view.settings.generation.firstTransaction
         if first.isSubset(of: view.log) { return .change(.inherit(view.log, isPrimaryWritable: !facts.isYetToBeMadeWritable)) }
         return first.isSubset(of: facts.expected) ? nil : .perform(.commitFirstTransaction, on: server.name)
