@@ -84,7 +84,8 @@ struct LostRegion {
     /// What the region has.
     func text(of plan: RecoveryPlan) -> String {
         var table = Table(["continues", "region \(plan.region), with node \(node.answer.node) and server \(request.to)"])
-        table.add(["newest commit", plan.lastCommit ?? Wording.absent])
+        let later = plan.serversGTIDSet.isEmpty ? "" : ", and later ones at a server"
+        table.add(["newest commit", (plan.lastCommit ?? Wording.absent) + later])
         table.add(["last contact", plan.silentSeconds.map { "\(Wording.age($0)) ago" } ?? "none since the node's start"])
         let sets = [("from the archive", plan.archiveGTIDSet), ("from the servers", plan.serversGTIDSet)]
         for (label, set) in sets where !set.isEmpty { table.add([label, Wording.briefSet(set)]) }

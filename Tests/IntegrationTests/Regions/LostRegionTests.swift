@@ -112,9 +112,22 @@ extension IntegrationTests {
         func takeoverFromLoneVoter() async throws {
             try await RegionSite.run { site in
                 try await loseLoneVoter(at: site)
-                try await site.takeOver(at: "db1", isForced: true)
+                try await site.takeOver(at: "db1")
                 try #require(try await site.clients.missing(at: site["db1"]) == [])
                 try await site.waitForCommit(from: site.west, at: "db1")
+                try await site.cluster.startNode(site.west.nodes[0])
+                try await site.waitForRoles(primary: "db1")
+            }
+        }
+
+        @Test("the same while db3 has a bypass: the command ends it, and needs no --force")
+        func takeoverFromBypass() async throws {
+            try await RegionSite.run { site in
+                try await loseLoneVoter(at: site)
+                try await site.succeed("bypass", "--reason", "the node of west is down", "--yes", from: site.west)
+                try await site.waitForCommit(from: site.east, at: "db3")
+                try await site.takeOver(at: "db1")
+                try #require(try await site.clients.missing(at: site["db1"]) == [])
                 try await site.cluster.startNode(site.west.nodes[0])
                 try await site.waitForRoles(primary: "db1")
             }

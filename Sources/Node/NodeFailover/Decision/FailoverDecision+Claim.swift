@@ -17,6 +17,11 @@ extension FailoverDecision {
     /// The servers whose transactions are not known.
     package var silentServers: [String] { view.settings.servers.filter { !$0.isLeaving && observed($0.name) == nil }.map(\.name) }
 
+    /// The one of the ``consequencesOfClaim(for:)`` that names the ``silentServers``; nil if there are none.
+    package var silenceNotice: String? {
+        silentServers.isEmpty ? nil : "it abandons all transactions that only \(silentServers.joined(separator: " or ")) has"
+    }
+
     /// The server for which the generation should be claimed; nil if none that responds can be a primary.
     package var bestHeir: String? {
         let possible = view.settings.servers.filter { reasonNeverToInherit(from: $0) == nil }
@@ -106,9 +111,7 @@ extension FailoverDecision {
             let lacked = transactions(of: other, lackedBy: server)
             if !lacked.isEmpty { clauses.append("it abandons these transactions of \(other.name): \(lacked.brief)") }
         }
-        if case let silent = silentServers, !silent.isEmpty {
-            clauses.append("it abandons all transactions that only \(silent.joined(separator: " or ")) has")
-        }
+        if let silenceNotice { clauses.append(silenceNotice) }
         if case let own = local(to: server), !own.isEmpty { clauses.append("it accepts what was written to \(name) alone: \(own.brief)") }
         if let reason = delayAfterClaim(for: server, ignoringChecks: false) { clauses.append("\(name) is not ready: \(reason)") }
         return clauses

@@ -45,7 +45,7 @@ extension FailoverDecision {
 
     private func obstacleToMove(from primary: String, to server: RegisteredServer) -> String? {
         guard observed(primary) != nil, view.isReadingBinlog else { return "the leader could not replicate from \(primary)" }
-        guard view.bypasses.isEmpty else { return "a bypass started" }
+        guard view.bypasses.isEmpty else { return "a bypass was active" }
         // After a recovery, it may still wait for a node of the old cluster. No rule points it at another one during a switchover.
         if let channel = observed(server.name)?.channel, !channel.isConnected || view.sources.lost.contains(channel.source) {
             return "\(server.name) did not replicate from a node"

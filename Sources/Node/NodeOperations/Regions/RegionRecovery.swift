@@ -46,6 +46,8 @@ actor RegionRecovery {
     private static let surveyTime: Duration = .seconds(4)
     /// The clocks of the regions may differ by this much, in seconds.
     private static let clockMargin: UInt64 = 5
+    /// For how long after its start a node waits for a server that has responded before the restart.
+    private static let returnTime: Duration = .seconds(12)
 
     private let consensus: Consensus
     private let failover: Failover
@@ -53,6 +55,7 @@ actor RegionRecovery {
     private let observer: ClusterObserver
     private let claims: FailoverAPI
     private let process: any RecoveringProcess
+    private let startedAt: ContinuousClock.Instant = .now
     private var isSurveying: Bool = false
     private var finished: (survey: RecoverySurvey, at: ContinuousClock.Instant)?
     private var isFailureReported: Bool = false
@@ -139,11 +142,23 @@ actor RegionRecovery {
         }
         plan.silentSeconds = silence.map { UInt64($0) }
         if silence ?? .infinity < Self.silenceSeconds { plan.signsOfLife.append("its nodes still report to \(observer.name)") }
-        plan.signsOfLife += isRecovered ? view.signsOfLife : []
-        for (name, facts) in view.allFacts.sorted(by: { $0.key < $1.key }) {
-            guard !facts.isReadOnly, let earlier = before[name].facts, !facts.executed.isSubset(of: earlier.executed) else { continue }
-            plan.signsOfLife.append("\(name) still commits")
+        if isRecovered {
+            plan.signsOfLife += view.signsOfLife
+        } else if plan.signsOfLife.isEmpty {
+            plan.signsOfLife = await committingServers().map { "\($0) still commits" }
         }
+    }
+
+    /// The servers that commit while this watches them. In a bypass, that says nothing about the nodes.
+    private func committingServers() async -> [String] {
+        let before = failover.view()
+        let writable = before.allFacts.filter { _, facts in
+            !facts.isReadOnly && !before.bypasses.contains { $0.primaryUUID == facts.serverUUID }
+        }
+        guard !writable.isEmpty else { return [] }
+        try? await Task.sleep(for: .seconds(Self.silenceSeconds))
+        let after = failover.view()
+        return writable.filter { name, earlier in after[name].facts?.executed.isSubset(of: earlier.executed) == false }.keys.sorted()
     }
 
     /// Nil while the store is slow. The survey continues for the next request.
@@ -171,7 +186,11 @@ actor RegionRecovery {
         let inherited = view[heir].facts?.executed ?? GTIDSet()
         plan.serversGTIDSet = "\(inherited.subtracting(view.log))"
         (plan.archiveGTIDSet, plan.abandonedGTIDSet) = ("\(survey.taken)", "\(survey.abandoned.subtracting(inherited))")
-        plan.warnings += decision.consequencesOfClaim(for: heir)
+        // Until the restart, the primary's transactions that only a replica has would seem to be errant.
+        if !view.settings.awaitsClaim, let primary = view.settings.openPrimary {
+            view.log.formUnion(inherited.committed(at: primary.serverUUID))
+        }
+        plan.warnings += FailoverDecision(view).consequencesOfClaim(for: heir)
         plan.archiveProblem = survey.archiveProblem
     }
 
@@ -188,11 +207,14 @@ actor RegionRecovery {
 
     /// Claims the generation. If the server is not the newest one, a switchover to it follows.
     ///
-    /// - Returns: false if this node does not lead yet.
+    /// - Returns: false if this node does not lead yet, or still waits for a server.
     /// - Throws: 409 with the code `change_in_progress` if that gives up more than the request accepts.
     private func claim(for wanted: RegisteredServer, accepting warnings: [String]) async throws(AdminError) -> Bool {
         guard consensus.currentRole.isLeader else { return false }
-        let heir = FailoverDecision(failover.view()).heir(preferring: wanted) ?? wanted.name
+        let decision = FailoverDecision(failover.view())
+        // A first login across the distance can be slow. A script would accept the loss of that server's transactions.
+        if let notice = decision.silenceNotice, !warnings.contains(notice), .now < startedAt + Self.returnTime { return false }
+        let heir = decision.heir(preferring: wanted) ?? wanted.name
         var request = FailoverRequest(to: heir, force: true)
         request.accepts = warnings.joined(separator: "; ")
         return try await claims.claim(request, before: heir == wanted.name ? nil : wanted.name) != nil

@@ -117,9 +117,12 @@ struct FailoverAPI: FailoverBackend {
         let (server, epoch) = (try overview.heir(for: request), overview.settings.epoch)
         try overview.checkConsent(of: request, toClaimFor: server)
         let (claim, isReset) = (overview.decision.claim(for: server.name), overview.decision.needsReset(server))
+        // The switchover needs the end of the heir's bypass, which follows once the log has caught up.
+        let ending = overview.view.bypasses.filter { successor != nil && $0.primaryUUID == server.serverUUID }.map { $0.at(.ending) }
         try await proposer.commitStep(of: failover) { settings in
             if isReset { settings.allowReset(of: server) }
             guard claim.apply(to: &settings, epoch: epoch, at: UnixTime.now.seconds) else { return false }
+            settings.record(bypasses: ending)
             settings.failover.regions.move = successor.map { Regions.Move(to: $0, at: UnixTime.now.seconds) }
             return true
         }

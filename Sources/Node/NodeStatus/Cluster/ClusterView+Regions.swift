@@ -66,7 +66,8 @@ extension ClusterView {
         let command = "kingbus-ctl failover --region-lost --to SERVER"
         guard votingRegion == primaryRegion, regions.move == nil else {
             return "The votes were moving between the regions, so a leader may need both. Restore the link, and start all nodes. "
-                + "If the other region is lost, run \(command), with a server in \(region)."
+                + "If the other region is lost, run \(command), with a server in \(region). "
+                + "Check that first: if it is only cut off, it may have finished the move, and confirm commits."
         }
         guard region != primaryRegion else { return nil }
         return "Only the nodes in region \(primaryRegion) vote; check them, and the link. "
