@@ -207,7 +207,8 @@ sample_region_loss() {
 }
 
 has_region_readers() {
-    [ "$(region_view west status --admin "https://${machine_addresses[kb4]}:8707" | jq '.replicas | length')" -eq $((region_readers + 1)) ]
+    [ "$(region_view west status | jq --arg node "${machine_addresses[kb4]}" '[.replicas[] | select(.node == $node)] | length')" \
+        -eq $((region_readers + 1)) ]
 }
 
 measure_region_traffic() {
