@@ -41,7 +41,7 @@ extension ClusterView {
         votingRegion == region && isQuorum(membership.voters.count { isReachable($0) && report(of: $0)?.role != .learner })
     }
 
-    /// Why the votes must not move to a region, as a clause; nil if a majority of its nodes could lead.
+    /// Why the votes must not move to a region, as a clause; nil if a quorum of its nodes could lead.
     ///
     /// - Parameter server: the primary, or the next one; nil if none is registered.
     package func reasonNotToMoveVotes(to region: String, for server: String?) -> String? {
