@@ -42,6 +42,27 @@ extension IntegrationTests {
             try await site.waitForRoles(primary: "db1")
         }
 
+        @Test("the distance does not slow the row comparison to single rows, and a difference in west is found")
+        func comparedRows() async throws {
+            try await RegionSite.run { site in
+                let digits = "(VALUES " + (0...9).map { "ROW(\($0))" }.joined(separator: ", ") + ")"
+                let tables = (1...5).map { "\(digits) AS d\($0) (n)" }.joined(separator: ", ")
+                _ = try await site["db1"].query("CREATE TABLE safe.many (id INT PRIMARY KEY, n INT)")
+                _ = try await site["db1"].query(
+                    "INSERT INTO safe.many SELECT d1.n + 10 * d2.n + 100 * d3.n + 1000 * d4.n + 10000 * d5.n, 0 FROM \(tables)")
+                try await site["db3"].waitToApply(try await site["db1"].executedGTIDSet())
+                func plant(_ value: Int) async throws {
+                    _ = try await site["db3"].query(
+                        "SET sql_log_bin = 0; SET GLOBAL super_read_only = OFF; UPDATE safe.many SET n = \(value) WHERE id = 99000; "
+                            + "SET GLOBAL super_read_only = ON")
+                }
+                try await plant(1)
+                let result = try await site.control(["verify", "--rows", "--now"], from: site.east)
+                try #require(result.status != .code(0) && result.text.contains("99000"), "\(result.text)\(result.errors)")
+                try await plant(0)
+            }
+        }
+
         @Test("a long cut is an alert and a metric, and west keeps its reader without taking over")
         func longCut() async throws {
             try await RegionSite.run { site in

@@ -43,6 +43,8 @@ final class ComparedServer {
     private static let harmlessWarnings: Set<String> = ["1287", "1681", "3719", "4079"]
     /// The shortest time between two polls of `gtid_executed`.
     private static let pollMilliseconds: UInt64 = 20
+    /// So much of a round trip counts as the server's work.
+    private static let localSeconds: Double = 0.001
 
     let name: String
     let serverUUID: String
@@ -50,12 +52,14 @@ final class ComparedServer {
     var percent: UInt64
     /// From when on the server has rested for long enough.
     private(set) var restedAt: MonotonicTime = .now
-    /// How long the last statement took.
+    /// How long the server has worked on the last statement.
     private(set) var lastSeconds: Double = 0
 
     private let stopper: Stopper
     private let connect: (MySQLConnection.Options) throws(ClientError) -> MySQLConnection
     private var connection: MySQLConnection?
+    /// The time of this connection's quickest statement, which is about one round trip.
+    private var quickestSeconds: Double = 0
     private var known = GTIDSet()
     private var nextPoll = MonotonicTime.now
 
@@ -81,8 +85,11 @@ final class ComparedServer {
     func read(_ statement: String, _ handleRow: (Row) -> Void) throws(ComparisonFailure) {
         let start = MonotonicTime.now
         defer {
-            lastSeconds = MonotonicTime.now.seconds(since: start)
-            rest(forWorkSince: start)
+            let seconds = MonotonicTime.now.seconds(since: start)
+            quickestSeconds = min(quickestSeconds, seconds)
+            // The distance to another region is no work. It would shrink the chunks to one row.
+            lastSeconds = seconds - max(0, quickestSeconds - Self.localSeconds)
+            rest(for: lastSeconds, since: start)
         }
         var batch = StatementBatch()
         let bytes = Array(statement.utf8)
@@ -115,8 +122,10 @@ final class ComparedServer {
     }
 
     /// Postpones ``restedAt``, so that the work from a time until now stays within the share.
-    func rest(forWorkSince start: MonotonicTime) {
-        let (seconds, unpaid) = (MonotonicTime.now.seconds(since: start), restedAt > start ? restedAt.seconds(since: start) : 0)
+    func rest(forWorkSince start: MonotonicTime) { rest(for: MonotonicTime.now.seconds(since: start), since: start) }
+
+    private func rest(for seconds: Double, since start: MonotonicTime) {
+        let unpaid = restedAt > start ? restedAt.seconds(since: start) : 0
         restedAt = .inMilliseconds(UInt64((unpaid + seconds * (100 / Double(min(max(percent, 1), 100)) - 1)) * 1000 + 0.5))
     }
 
@@ -126,8 +135,9 @@ final class ComparedServer {
         (options.connectTimeoutMilliseconds, options.answerTimeoutMilliseconds, options.linkTimeoutMilliseconds) = (5000, 10_000, 5000)
         (options.programName, options.stopper) = ("kingbus-node compare-rows", stopper)
         let new = try connect(options)
+        let start = MonotonicTime.now
         try new.query(Self.session)
-        connection = new
+        (connection, quickestSeconds) = (new, MonotonicTime.now.seconds(since: start))
         return new
     }
 
