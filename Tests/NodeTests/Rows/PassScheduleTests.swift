@@ -116,6 +116,16 @@ import Testing
         #expect(record["b"].tally == RowRecord.Tally() && record["b"].differs == differs && record["b"].hadFilter == differs)
     }
 
+    @Test func `no retry completes a pass against a marked primary`() {
+        var tally = RowRecord.Tally()
+        tally.addUnproven(difference("log").table, because: "reads on b time out", isTemporary: true)
+        (record["a"].hasUnlisted, record["b"].hasUnlisted) = (true, true)
+        record.beginPass(with: ["a", "b"], at: 0)
+        endPass(at: 1, ["b": tally])
+        record.endRetry(of: difference("log").table, at: "b", primary: "c", with: nil)
+        #expect(record["b"].hasUnlisted)
+    }
+
     @Test func `only a bounded number of tables with a temporary cause are retried`() {
         var tally = RowRecord.Tally()
         tally.addUnproven(difference("old").table, because: "its engine is MyISAM", isTemporary: false)

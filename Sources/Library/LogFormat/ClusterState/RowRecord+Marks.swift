@@ -27,7 +27,8 @@ extension RowRecord {
     package mutating func recordClone(_ serverUUID: String, of donor: RegisteredServer) {
         let marks = self[donor.serverUUID]
         forget(serverUUID)
-        (self[serverUUID].hasUnlisted, self[serverUUID].hadFilter) = (marks.hasUnlisted, marks.hadFilter)
+        // The mark of a filter would keep the clone from being promoted, although it has all that its donor has.
+        (self[serverUUID].hasUnlisted, self[serverUUID].accepted) = (marks.hasUnlisted || marks.hadFilter, marks.accepted)
         self[serverUUID].differences = marks.differences.map { difference in
             var inherited = difference
             inherited.summary = "it differed on the clone donor \(donor.name)"

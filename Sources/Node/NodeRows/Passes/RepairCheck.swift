@@ -28,6 +28,8 @@ final class RepairCheck {
     private static let restFactor = 10.0
     /// The shortest rest of a table whose reads have timed out again. Some tables can never be read in time.
     private static let retryMilliseconds: UInt64 = 3_600_000
+    /// A retry has no cursor, and no repair is noticed while it runs. A table that needs longer waits for the next pass.
+    private static let maxRetrySeconds: Double = 600
 
     /// Whether the present pass waits for this check, and has read nothing yet.
     let precedesPass: Bool
@@ -66,7 +68,8 @@ final class RepairCheck {
             guard !present.isEmpty, present.count == witnesses.count else { continue }
             all.append(Item(subject: Subject(server: primary.serverUUID, table: table), difference: difference, replicas: present))
         }
-        (items, self.resting) = (all.filter { resting[$0.subject] == nil || precedesPass }[...], resting)
+        let due = all.filter { resting[$0.subject] == nil || precedesPass }
+        (items, self.resting) = ((due.filter { !$0.isRetry } + due.filter(\.isRetry).prefix(1))[...], resting)
     }
 
     /// The differences whose tables were gone before a pass began.
@@ -90,6 +93,14 @@ final class RepairCheck {
             let isScanned = item.isRetry || item.difference != nil && resting[item.subject] == nil
             let goal: TableComparison.Goal = isScanned ? .repair(keys: keys) : .definitions
             current = (TableComparison(of: item.subject.table, goal, primary: primary, replicas: isScanned ? item.replicas : []), .now)
+            return true
+        }
+        if item.isRetry, !table.isDone, MonotonicTime.now.seconds(since: startedAt) > Self.maxRetrySeconds {
+            (current, items) = (nil, items.dropFirst())
+            try writer.commit(about: item.subject.server) { record in
+                record[item.subject.server].tally.retries.removeAll { $0 == item.subject.table }
+                return true
+            }
             return true
         }
         guard table.isDone else { return try table.advance(mayScan: table.doubtBytes < Inquiry.maxDoubtBytes) }

@@ -51,6 +51,8 @@ extension RowRecord {
             var tally = tallies[server] ?? Tally()
             // The primary may have been promoted during the pass. A table that was unproven on it before is unproven on all replicas.
             for line in tallies[primary]?.unproven.lines ?? [] where !tally.unproven.lines.contains(line) { tally.unproven.append(line) }
+            // A pass against a marked primary proves nothing, so no retry may complete it.
+            if self[primary].isMarked { tally.retries = [] }
             self[server].tally = tally
             if !self[primary].isMarked { updateMarks(of: server) }
         }
