@@ -55,6 +55,8 @@ final class TaskRunner: Sendable {
         target.isCurrent = validityCheck(of: task, on: name, epoch: epoch, term: term)
         target.login = environment.nodeLogin(of: server.name)
         target.reserve = environment.monitor.reserve(at: name)
+        // The writers wait for this task.
+        target.avoidsLogin = task == .makeReadOnly && FailoverDecision(view).isFarFromVotes(name)
         target.tools.stopper = Stopper()
         memory.recordTaskStart(task, for: task.owner(at: name))
         run(task, at: target, term: term)

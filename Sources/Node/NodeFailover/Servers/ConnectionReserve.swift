@@ -2,7 +2,8 @@ import Common
 import MySQLClient
 import NodeUpstream
 
-/// Idle connections to the primary that each node opens in advance. A bypass uses them, and so does the ``Fence`` after a failover.
+/// Idle connections to the primary that each node opens in advance. A bypass uses them, and so do the ``Fence`` after a failover, and a
+/// move to the other region.
 ///
 /// Nobody can log in to the primary while a CREATE USER or GRANT waits for its ACK, or after blocked commits have used up all connections.
 /// A node closes its other connections when the server is unreachable, but keeps these through the outage.

@@ -394,7 +394,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                         shared.isOutdated = shared.target.url.withoutPassword != login.target.url.withoutPassword
                         shared.account = (facts.grants, login.roles)
                     }
-                } else if !reserve.renew(with: connection, facts, login.roles) {
+                } else if facts.serverUUID != last.facts.serverUUID || !reserve.renew(with: connection, facts, login.roles) {
                     unused = connection
                 }
             } catch { failure = error }

@@ -58,7 +58,11 @@ struct ServerSession {
 
     /// Logs in, and acquires the ``TaskLock``.
     init(changing target: ServerTarget) throws(ServerTaskError) {
-        try self.init(at: target)
+        if target.avoidsLogin, let reserved = target.reserve?.acquire() {
+            self.init(reserved, to: target)
+        } else {
+            try self.init(at: target)
+        }
         try acquireLock()
     }
 

@@ -29,6 +29,9 @@ struct ServerTarget: Sendable {
     var isReceiving = false
     /// The idle connections that the ``Fence`` uses if it cannot log in.
     var reserve: ConnectionReserve?
+    /// Whether a session that changes the server takes a connection of the ``reserve``. Across the distance between two regions, a login
+    /// costs half a second.
+    var avoidsLogin: Bool = false
     /// Gets the ``MySQLConnection/chain`` of a login at which the registered server has responded.
     var recordIssuer: @Sendable ([[UInt8]]) -> Void = { _ in }
 
