@@ -22,6 +22,8 @@ extension IntegrationTests {
             let place = try ArchivePlace()
             try await RegionSite.run(more: "archive: {url: '\(place.url)', interval: 1s}\n") { site in
                 try await site.cutOffEast()
+                // An upload shows that east runs only if it is later than the last contact by more than the clocks may differ.
+                try await site.waitForStatus("a cut of some seconds", in: site.east) { $0.regions?.lossSeconds ?? 0 > 9 }
                 let archived = Set(site.clients.reported.keys)
                 let executed = try await site["db1"].executedGTIDSet()
                 try await site.succeed("wait", "--gtid", executed, "--for", "archive", from: site.east)
@@ -68,6 +70,7 @@ extension IntegrationTests {
                 try await site.succeed("failover", "--to", "db3", "--region-lost", "--force", "--dry-run", from: site.west)
                 try await site.expectRefusal(toTakeOverAt: "db3", with: ["--yes"], naming: "--force")
                 try await site.expectRefusal(toTakeOverAt: "db3", with: ["--force"], naming: "--yes")
+                try await site.expectRefusal(toTakeOverAt: "db2", with: ["--yes"], naming: "no region is lost")
                 try await site.waitForRoles(primary: "db1")
                 try await site.waitForCommit(from: site.west, at: "db1")
                 try #require((try await site.view("servers", "list", in: site.east) as ServersReport).primary.epoch == before.primary.epoch)

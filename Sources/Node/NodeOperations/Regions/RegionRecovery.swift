@@ -153,7 +153,7 @@ actor RegionRecovery {
     private func committingServers() async -> [String] {
         let before = failover.view()
         let writable = before.allFacts.filter { _, facts in
-            !facts.isReadOnly && !before.bypasses.contains { $0.primaryUUID == facts.serverUUID }
+            !facts.isReadOnly && !facts.isReplicating && !before.bypasses.contains { $0.primaryUUID == facts.serverUUID }
         }
         guard !writable.isEmpty else { return [] }
         try? await Task.sleep(for: .seconds(Self.silenceSeconds))

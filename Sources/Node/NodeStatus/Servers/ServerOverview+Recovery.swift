@@ -67,7 +67,7 @@ extension ServerOverview {
         let copy = transactions.copy
         guard !copy.inputs.isEmpty else { return "" }
         let schema = settings.openPrimary.map { " --schema \(ShellText.word($0.url))" } ?? ""
-        let place = copy.node.isEmpty ? "" : " as root on the host of \(copy.node)"
+        let place = copy.node.isEmpty ? " with the archive's --key-file and credentials" : " as root on the host of \(copy.node)"
         return "To print them as SQL, set MYSQL_PWD to the Kingbus account's password, and run\(place): "
             + "binlog-inspect \(copy.inputs)\(schema) --gtid \(transactions.gtids) --format sql. "
     }
