@@ -97,8 +97,9 @@ final class RepairCheck {
         }
         if item.isRetry, !table.isDone, MonotonicTime.now.seconds(since: startedAt) > Self.maxRetrySeconds {
             (current, items) = (nil, items.dropFirst())
-            try writer.commit(about: item.subject.server) { record in
-                record[item.subject.server].tally.retries.removeAll { $0 == item.subject.table }
+            let (server, name) = (item.subject.server, item.subject.table)
+            try writer.commit(about: server) { record in
+                record[server].tally.retries.removeAll { $0 == name }
                 return true
             }
             return true
