@@ -226,9 +226,13 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         guard session != nil || login.isDue else { return (Self.interval, false) }
         let begin = NIODeadline.now()
         do throws(ClientError) {
-            let scope = scope(in: log())
+            let (before, isLogin) = (log(), session == nil)
+            let scope = scope(in: before)
             let (facts, hasTask) = try query(scope)
-            let hasNews = recordResponse(facts, hasTask: hasTask, queriedAt: begin, scope)
+            // The GTID sets are read first. The rest takes half a second at a server in another region, which must not count as lag.
+            var compared = log()
+            if !isLogin { (compared.required, compared.eventBytes) = (before.required, before.eventBytes) }
+            let hasNews = recordResponse(facts, hasTask: hasTask, queriedAt: begin, scope, log: compared)
             if problem != nil { logger.notice("the MySQL server \(name) is responding again") }
             problem = nil
             guard session != nil else { return (Self.interval, hasNews) }
@@ -330,12 +334,14 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     }
 
     /// Publishes the result of a poll to the other threads, and returns whether the response differs from the last one.
-    private func recordResponse(_ facts: ObservedServer, hasTask: Bool, queriedAt: NIODeadline, _ scope: ObservedServer.Scope) -> Bool {
+    private func recordResponse(
+        _ facts: ObservedServer, hasTask: Bool, queriedAt: NIODeadline, _ scope: ObservedServer.Scope, log: LogMoment
+    ) -> Bool {
         if case let steady = facts.steady, steady != digested?.facts { digested = (steady, LeaderDigest.of(steady)) }
         var facts = facts
         facts.semiSyncReplicas = replicaCount.value(after: facts.semiSyncReplicas, at: queriedAt)
         if monitor.locked({ shared.isPrimary }) { clock.record(primaryTime: facts.time, queriedAt: queriedAt) }
-        var log = log()
+        var log = log
         clock.correct(&facts, &log)
         progress.record(facts, log: log, at: .now())
         return monitor.locked {
