@@ -36,7 +36,9 @@ struct SwitchoverRules: ServerRuleList {
     /// Writers have waited too long, or a task has failed, for example because a long statement keeps the primary from becoming read-only.
     /// A switchover that another leader began may be old, so it is aborted, too. The operator can request it again.
     private var abort: Action? {
-        let isInTime = view.isOwnStep && view.stepAge < FailoverDecision.switchoverTimeout
+        // In a move to the other region, about twenty round trips to the old primary come first.
+        let timeout = FailoverDecision.switchoverTimeout * (decision.isFarFromVotes(name) ? 2 : 1)
+        let isInTime = view.isOwnStep && view.stepAge < timeout
         return isInTime && !record.isBackingOff ? nil : decision.abortSwitchover(at: name, facts)
     }
 
