@@ -92,7 +92,9 @@ extension IntegrationTests {
                 for node in site.east.nodes { try await site.cluster.startNode(node) }
                 try await site.startProxy(in: site.east)
                 try #require(try await site.readmit([site["db1"]], besides: "db3") == ["db1"])
-                try await site["db1"].waitToApply(try await site["db3"].executedGTIDSet())
+                // The rollback kills the sessions of db1.
+                let applied = "SELECT GTID_SUBSET('\(try await site["db3"].executedGTIDSet())', @@gtid_executed)"
+                try await eventually("db1 to replicate") { try await site["db1"].value(applied) == "1" }
                 try await site["db2"].start()
                 try #require(try await site.moveBack(from: "db3", to: "db1") == ["db2"])
             }

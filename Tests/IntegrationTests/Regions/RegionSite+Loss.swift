@@ -47,15 +47,17 @@ extension RegionSite {
         let (voting, executed) = (region(of: primary), try await self[primary].executedGTIDSet())
         var held: [String] = []
         for server in servers {
+            var isReadOnly = false
+            // Until then, the fence may kill a session.
             try await eventually("\(server.name) to be held, or to replicate") {
                 let report: ServersReport = try await view("servers", "list", in: voting)
-                guard report[server.name]?.standing == "held" else {
-                    return try await server.value("SELECT GTID_SUBSET('\(executed)', @@gtid_executed)") == "1"
-                }
+                let row = try await server.query("SELECT GTID_SUBSET('\(executed)', @@gtid_executed), @@super_read_only").first
+                isReadOnly = row?.last == "1"
+                guard report[server.name]?.standing == "held" else { return row?.first == "1" }
                 held.append(server.name)
                 return true
             }
-            try #require(try await server.value("SELECT @@super_read_only") == "1")
+            try #require(isReadOnly)
         }
         let lost = try await clients.missing(at: self[primary])
         journal.add("\(held) are held, and \(primary) lacks the reported commits \(lost.sorted())")
@@ -72,7 +74,8 @@ extension RegionSite {
         var numbers: Set<Int> = []
         for alert in report.alerts where alert.code == "transactions_abandoned" {
             guard let command = alert.hint.firstMatch(of: /(binlog-inspect .*?)\.\s/)?.1 else { continue }
-            let (shell, arguments) = NetworkNamespace.command("/bin/sh", ["-c", String(command)], in: network.members[0].space)
+            let key = alert.hint.contains("--key-file") ? " --key-file \(cluster.folder.path("shop/archive.key"))" : ""
+            let (shell, arguments) = NetworkNamespace.command("/bin/sh", ["-c", "\(command)\(key)"], in: network.members[0].space)
             let environment: [String: String?] = [
                 "PATH": try Repository.folder(of: "binlog-inspect"), "MYSQL_PWD": cluster.secret("shop/kingbus.password"),
             ]
