@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import LogFormat
 import MySQLClient
@@ -5,6 +6,7 @@ import NIOCore
 import TestSupport
 
 @testable import NodeFailover
+@testable import NodeStatus
 @testable import Proxy
 
 /// One run of MySQL servers whose primary dies, is cut off and is changed on request, with the product's ``FailoverDecision``.
@@ -202,6 +204,7 @@ final class FailoverSimulation {
             checkReports()
             if isHealed, reportedAtEnd > 0, unfinished() == nil { break }
             if now > Self.duration + Self.livenessTimeout {
+                for alert in overview.alerts { note("alert: \(alert.message) -> \(alert.hint)") }
                 fail("liveness: \(unfinished() ?? "no commit is reported"); the leader waits for \(waitsFor)")
             }
         }

@@ -87,6 +87,10 @@ extension Life {
             try await eventually("a commit after the move", within: .seconds(15).ifQuiet) { application.hasCommitted(after: moved) }
             let report = try await site.report()
             let home = site.servers.dropLast().first { report[$0.name]?.standing == "member" } ?? site.servers[0]
+            // The nodes of the main region must first have logged in to the new primary.
+            try await eventually("the main region to be ready") {
+                try await site.shell("kingbus-ctl switchover --to \(home.name) --dry-run", as: person).status == .code(0)
+            }
             try await site.succeed("kingbus-ctl switchover --to \(home.name)", as: person)
         } check: { [site] in
             let voting = try await site.status().regions?.voting
