@@ -165,7 +165,8 @@ extension FailoverSimulation {
         }
         for server in servers where settings.failover[server.name]?.durability == .suspect && !server.isLost {
             note("\(server.name) gets its rows back, and is accepted")
-            server.restoreRows()
+            // After a reset that no node has seen, its GTIDs stand for other rows. Only a copy repairs that.
+            if server.hasResetGTIDs, primary?.server != server.name { server.clone(log) } else { server.restoreRows() }
             commit(by: "ann") { $0.changeDurability(of: server.name, from: .suspect, to: server.facts.durability ?? .synced) }
         }
         for server in servers where !server.isLost {

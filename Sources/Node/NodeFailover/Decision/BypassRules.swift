@@ -98,7 +98,8 @@ struct BypassRules: RuleList {
     private var endSwitchover: Action? {
         guard primary.step == .leaving else { return nil }
         guard view.bypassProgress.current.contains(primary.server), let old = decision.changeable(primary.server) else {
-            return .wait(for: primary.server)
+            // If the primary is gone, an operator must force another server, which may first need a check of its errant transactions.
+            return (view.isPrimaryUnreachable ? decision.reconcileReplicas() : nil) ?? .wait(for: primary.server)
         }
         if view.hasStoredBypassCommits(of: old) { return decision.endBypasses(view.bypasses) }
         // If the bypass is on another server, aborting would make this primary writable next to that server.
