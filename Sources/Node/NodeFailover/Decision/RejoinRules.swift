@@ -177,6 +177,8 @@ struct RejoinRules: ServerRuleList {
     /// A replica's I/O thread must run. If a node has refused the server for its errant transactions, only its SQL thread runs.
     private var replicate: Action? {
         let isReplica = facts.channel?.isReceiving == true && !facts.isOffline && server.surplus.isSubset(of: facts.executed)
-        return isReplica && lost.isEmpty ? nil : perform(.replicate(recovering: lost))
+        // A server that was chosen in between replicates already, but would not after its next start.
+        let startsStopped = facts.persisted?["skip_replica_start"] == "ON"
+        return isReplica && !startsStopped && lost.isEmpty ? nil : perform(.replicate(recovering: lost))
     }
 }
