@@ -246,6 +246,14 @@ extension RecoverySimulation {
             guard let server = server(known.name), reaches(cluster, server), server.mysql.isReadOnly else { continue }
             if known.isHeldForOwnTransactions, chance(80) { rejoin(known, in: cluster) } else { clone(server, in: cluster) }
         }
+        // A switchover of the old cluster has made the primary read-only just before the claim. The operator follows `primary_closed`.
+        if isHealed, !cluster.failover.isInheriting, let primary = cluster.failover.openPrimary, cluster.failover.primary?.step == .open,
+            let server = server(primary.name), server.frozenBy.map({ $0 < cluster.failover.generation }) == true, server.mysql.waitsForACK
+        {
+            note("\(cluster.name): the operator makes \(server.name) writable")
+            server.frozenBy = nil
+            server.mysql.makeWritable()
+        }
         guard cluster.dumping == nil, now - actedAt > 15 * Self.second, isHealed || chance(20) else { return }
         forceFailover(in: cluster, view)
     }

@@ -14,7 +14,9 @@ import Testing
     private static let count =
         environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (environment["KINGBUS_LONG"] == "1" ? 2000 : runsAllTests ? 300 : 10)
     /// They have found a fault that the first 300 seeds miss.
-    private static let rareSeeds: [UInt64] = [508, 901, 1012, 1103, 1132, 1286, 1473, 1757, 1784, 1819, 1918, 1999]
+    private static let rareSeeds: [UInt64] = [
+        508, 901, 1012, 1103, 1132, 1286, 1473, 1757, 1784, 1819, 1918, 1999, 100_513, 100_563, 101_158,
+    ]
     /// The number of seeds with which a mutant must be found.
     private static let mutantSeeds: UInt64 = 500
 

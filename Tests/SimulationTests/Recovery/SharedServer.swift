@@ -16,6 +16,8 @@ final class SharedServer {
     var isConnected: Bool = false
     /// The transactions that were rolled back here. Its binlog still has their rows.
     var rolledBack: Set<Transaction> = []
+    /// The cluster that has made it read-only, until one makes it writable.
+    var frozenBy: Generation?
     /// Whether a crash may have taken its last commit. A FLUSH would then get that GTID, which no rule about GTIDs can notice.
     var hasLostTail: Bool = false
 
@@ -63,6 +65,8 @@ final class SharedServer {
         guard outcome.failure == nil else { return outcome }
         switch task {
         case .markGeneration: generation = claimed
+        case .makeReadOnly: frozenBy = claimed
+        case .makeWritable: frozenBy = nil
         case .commitFirstTransaction: mysql.cover(claimed.firstTransaction)
         case .rollBack(let gtids): rolledBack.formUnion(mysql.changes(in: gtids))
         case .resetBinlog: rolledBack = []

@@ -117,9 +117,13 @@ extension FailoverDecision {
         return clauses
     }
 
-    /// Whether a server has the first transaction of a generation that the log lacks. That generation may have abandoned the end of the log.
+    /// Whether a server has the first transaction of a generation that the log lacks, or such a generation has rolled back transactions of
+    /// the log there. That generation may have abandoned the end of the log.
     private func hasFollowedOtherRecovery(_ name: String) -> Bool {
-        !Generation.firstTransactions(in: observed(name)?.received ?? GTIDSet()).isSubset(of: view.log)
+        guard let facts = observed(name) else { return false }
+        let isRolledBack = !facts.rolledBack.intersection(view.log).isSubset(of: view.settings.covered)
+        return !Generation.firstTransactions(in: facts.received).isSubset(of: view.log)
+            || isRolledBack && facts.generation.map { $0 > view.settings.generation } == true
     }
 
     /// The `server_uuid` of each unregistered server from which a registered one has more than the log.
