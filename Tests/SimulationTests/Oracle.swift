@@ -208,12 +208,16 @@ struct Oracle {
         if life.consensus.raft.role == .follower { totals.earlyCommits += 1 }
         let configuration = life.configuration.configuration
         if configuration.isJoint, life.configuration.index == index { totals.joints += 1 }
-        for voters in halves(configuration) {
-            let holders = voters.filter { records[$0]?.holds(mark, at: index) ?? false }
-            guard holders.count > voters.count / 2 else {
-                throw Violation(
-                    "\(life.node.name) commits entry \(index), which only \(holders.map(name)) of \(voters.map(name)) hold durably")
+        func shortfall(in configuration: Configuration) -> String? {
+            for voters in halves(configuration) {
+                let holders = voters.filter { records[$0]?.holds(mark, at: index) ?? false }
+                if holders.count <= voters.count / 2 { return "only \(holders.map(name)) of \(voters.map(name)) hold durably" }
             }
+            return nil
+        }
+        // At a tick, a leader can append a configuration, and then count a completed write with it.
+        if let text = shortfall(in: configuration), !life.isLeader || shortfall(in: life.consensus.raft.configuration) != nil {
+            throw Violation("\(life.node.name) commits entry \(index), which \(text)")
         }
         for (later, election) in elections where later > term {
             guard index <= UInt64(election.view.count), election.view[Int(index) - 1] == mark else {
