@@ -188,6 +188,20 @@ import Testing
         #expect(Self.failure { _ = try connection.query("SELECT SLEEP(10)") }?.code == .silent)
     }
 
+    @Test func `a late answer is not taken for that of the next statement`() throws {
+        let server = FakeServer { session in
+            try session.logIn()
+            for _ in 1...2 { _ = try session.receive() }
+            try session.answer(Self.result)
+            session.waitForEnd()
+        }
+        let connection = try Self.connect(to: server)
+        connection.answerTimeoutMilliseconds = 100
+        #expect(Self.failure { _ = try connection.query("SELECT SLEEP(10)") }?.code == .silent)
+        connection.answerTimeoutMilliseconds = 60_000
+        #expect(Self.failure { _ = try connection.query("SELECT 1") }?.code == .silent)
+    }
+
     @Test func `an answer larger than the limit is refused`() throws {
         let server = FakeServer { session in
             try session.logIn()

@@ -82,6 +82,8 @@ package final class MySQLConnection {
     private let options: Options
     private var handshake: ClientHandshake
     private var parser = PacketParser()
+    /// Whether an answer has not come in time, and whether another request has been sent since. The late answer would be taken for its own.
+    private var (isAnswerOverdue, isOutOfStep): (Bool, Bool) = (false, false)
     /// Nil if packets are not compressed.
     private var compressor: PacketCompressor?
 
@@ -188,6 +190,7 @@ package final class MySQLConnection {
         _ batch: borrowing StatementBatch, streamingFrom first: Int, takeRow: (Int, [[UInt8]?]) -> Void, _ take: (Int, Answer) -> Void
     ) throws(ClientError) {
         if let standIn { return try standIn.run(batch, streamingFrom: first, takeRow: takeRow, take) }
+        isOutOfStep = isOutOfStep || isAnswerOverdue
         transmit(batch.packets)
         for (index, sequence) in batch.sequences.enumerated() {
             parser.nextSequence = sequence
@@ -198,10 +201,16 @@ package final class MySQLConnection {
     /// Waits for the answer to the first statement that has not been answered.
     private func answer(isStreamed: Bool = false, takeRow: ([[UInt8]?]) -> Void = { _ in }) throws(ClientError) -> Answer {
         if let standIn, case .query(let statement)? = begun.take() { return try standIn.answer(to: statement) }
+        guard !isOutOfStep else { throw ClientError(.silent, at: endpoint, "the server has not responded to an earlier statement in time") }
+        isAnswerOverdue = false
         var response = QueryResponse(capabilities: handshake.capabilities, maxResultBytes: options.maxResultBytes)
         let deadline = MonotonicTime.inMilliseconds(answerTimeoutMilliseconds)
         while true {
-            let payload = try nextPayload(until: deadline)
+            let payload: [UInt8]
+            do { payload = try nextPayload(until: deadline) } catch {
+                isAnswerOverdue = error.code == .silent
+                throw error
+            }
             switch response.receive(payload.span.bytes) {
             case .wait: if isStreamed, let row = response.takeRow() { takeRow(row) }
             case .ok(let packet): return .ok(packet)
@@ -215,6 +224,7 @@ package final class MySQLConnection {
     /// Sends a command. The caller reads the answer.
     func send(_ command: ClientCommand) {
         guard standIn == nil else { return begun = command }
+        isOutOfStep = isOutOfStep || isAnswerOverdue
         parser.nextSequence = 0
         write(command.encoded())
     }

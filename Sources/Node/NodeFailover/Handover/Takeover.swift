@@ -143,7 +143,10 @@ extension ServerSession {
             guard takeover.role != .copy, let former = before.channel, former.user != ClusterSettings.serverUser, let secret,
                 !secret.rows.isEmpty
             else { throw error }
-            try revertTakeover(to: before, former, password: secret.text(row: 0, column: 0) ?? "")
+            // After a statement has timed out, this session is useless.
+            var session = self
+            if (try? run("DO 1")) == nil { session = try ServerSession(changing: target) }
+            try session.revertTakeover(to: before, former, password: secret.text(row: 0, column: 0) ?? "")
             throw ServerTaskError(reason: "\(error.reason); its source was reverted to \(former.source)")
         }
         if takeover.role == .copy {
