@@ -174,6 +174,8 @@ extension FailoverSimulation {
             note("\(server.name) gets a copy")
             if bypassedReplicas.remove(server.name) != nil { isBypassOverruled = true }
             server.clone(log)
+            // A copy ends with a restart, and the node polls the server before it registers it again.
+            answers[server.name]?.progress = ServerProgress()
             settings.failover.rows.forget("\(server.uuid)")
             settings.recordCheck(of: settings.failover[server.name]?.unchecked ?? GTIDSet(), at: server.name)
             _ = settings.setStanding(.fenced, of: server.name, surplus: settings.failover[server.name]?.surplus ?? GTIDSet())

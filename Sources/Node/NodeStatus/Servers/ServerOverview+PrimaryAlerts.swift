@@ -32,8 +32,8 @@ extension ServerOverview {
 
     /// A server of the standby region, if only such servers can be promoted. A command that does not name one is refused then.
     private var standbyCandidate: String? {
-        guard decision.candidates(besides: decision.primaryName).isEmpty else { return nil }
-        return settings.servers.first { decision.reasonInRegion(of: $0) != nil && decision.reasonNotToChoose($0) == nil }?.name
+        let promotable = settings.servers.filter { !decision.primaryName.contains($0.name) && decision.reasonNotToChoose($0) == nil }
+        return promotable.allSatisfy { decision.reasonInRegion(of: $0) != nil } ? promotable.first?.name : nil
     }
 
     /// Advice with a leading space if servers respond, but `failover --force` would refuse all of them; otherwise empty.
