@@ -132,6 +132,6 @@ import Testing
         #expect(donor("db4", "8.0.33") == "db2" && donor("db2", "8.0.33") == "db1")
         #expect(donor("db4", "8.0.33", onlyPrimary: true) == "db1")
         #expect(donor("db4", "8.0.40") == nil && donor("db4", "8.4.2") == nil)
-        #expect(CloneSubject.canCopy(between: ServerVersion(8, 0, 37), ServerVersion(8, 0, 41)))
+        #expect(CloneDonors.canClone(between: ServerVersion(8, 0, 37), ServerVersion(8, 0, 41)))
     }
 }

@@ -136,6 +136,28 @@ import Testing
         #expect(server.findings(for: .replica, .warning).flatMap(\.remedy.statements) == wanted)
     }
 
+    @Test("accounts that an upgrade would lock out are named, and the script sets no password")
+    func nativeAccounts() throws {
+        var server = server(["version": "8.0.33"])
+        (server.hasNativePassword, server.grants) = (true, Grants(["GRANT ALL PRIVILEGES ON *.* TO `kingbus`@`%`"]))
+        #expect(findings(server).map(\.sql) == [[]])
+        let plugins = ["app": ServerAccounts.nativePlugin, "root": "auth_socket"]
+        server.accounts = ServerAccounts(
+            activePlugins: Set(plugins.values), unlocked: plugins.map { ServerAccounts.Account(user: $0.key, host: "%", plugin: $0.value) })
+        let found = try #require(findings(server).first)
+        #expect(found.meaning.hasPrefix("These accounts use mysql_native_password: 'app'@'%'. ") && found.sql.isEmpty && !found.necessary)
+    }
+
+    @Test("the script grants no privilege that an older replica may lack")
+    func newerPrivilege() throws {
+        var server = server()
+        server.grants = Grants(["GRANT PROCESS ON *.* TO `kingbus`@`%`"])
+        let found = Diagnosis(of: server, forFailover: true).findings
+        #expect(found.flatMap(\.sql).contains("GRANT RELOAD ON *.* TO `kingbus`@`%`"))
+        #expect(!found.flatMap(\.sql).contains { $0.contains("TRANSACTION_GTID_TAG") })
+        #expect(found.contains { $0.remark?.contains("GRANT TRANSACTION_GTID_TAG") == true })
+    }
+
     @Test("the script has all explanations in comments, whatever the server sends")
     func script() {
         let lines = Diagnosis(of: server(["binlog_format": "x\nDROP DATABASE shop;", "sync_binlog": "0"])).script.split(separator: "\n")

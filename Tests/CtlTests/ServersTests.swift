@@ -82,6 +82,13 @@ import Testing
         await #expect(throws: ToolError.self) { try await command.confirmRisks(at: "db1", lockouts: lockouts, in: user.dialogue()) { [] } }
     }
 
+    @Test func `a switchover warns of locked-out accounts only at the server that it would promote`() throws {
+        let alerts = ["db2", "db3"].map { AlertAnswer(code: "server_accounts", subject: $0, message: $0, hint: "") }
+        let command = try SwitchoverCommand.parse([])
+        #expect(command.lockouts(among: alerts, leaving: "db1", next: "db3").map { $0.suffix(3) } == ["db3"])
+        #expect(command.lockouts(among: alerts, leaving: "db1", next: "db4").isEmpty)
+    }
+
     @Test func `a switchover needs a primary that a node reaches`() {
         #expect(SwitchoverCommand.refusal(answer(.open, "db1", epoch: 1)) == nil)
         #expect(SwitchoverCommand.refusal(answer(.open, "db2", epoch: 1))?.message.hasSuffix("no node can reach db2") == true)

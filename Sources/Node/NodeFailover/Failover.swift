@@ -146,6 +146,7 @@ package final class Failover: Sendable {
             settings: state.settings.failover, log: state.executed, response: responses[name], now: UnixTime.now.seconds)
         check.logAgeSeconds = logTimes.ageSeconds()
         check.allFacts = responses.mapValues(\.facts)
+        check.accounts = monitor.accounts
         return check
     }
 

@@ -122,6 +122,7 @@ final class StepWriter: Sendable {
         case .choose(let name): logger.notice("\(name) was chosen for promotion", metadata: metadata)
         case .promote(let name): logger.notice("\(name) is the primary", metadata: metadata)
         case .events(let events): logger.info("recorded \(events.names.count) scheduled events for the next primary", metadata: metadata)
+        case .usersSeen(let users): logger.info("recorded \(users.count) users with an optional authentication plugin", metadata: metadata)
         case .bypasses(let bypasses):
             logger.warning("a bypass has \(bypasses.allSatisfy { $0.step == .ended } ? "ended" : "started")", metadata: metadata)
         case .durability(let name, _, .suspect): logger.error("\(name) is suspect: \(Durability.suspicion)", metadata: metadata)
@@ -155,6 +156,7 @@ extension FailoverDecision.Change {
         case .endMaintenance, .resumeMaintenance: "maintenance"
         case .unbar: "trusted"
         case .events: "events"
+        case .usersSeen: "logins"
         case .durability: "durability"
         case .filtered, .discardComparison: "rows"
         case .bypasses: "bypass"

@@ -83,8 +83,9 @@ extension Diagnosis.Finding {
         default: break
         }
         // A person must decide about a change of replication. And at a replica, a GRANT would be a transaction that no other server has.
-        let isForPerson =
-            role == .primary && (remedy.statements.contains { $0.hasPrefix("STOP REPLICA") } || remedy.isForPrimary && facts.isReplicating)
+        // The releases of the replicas are not known here, and a privilege that one of them lacks would stop its applier.
+        let isUnsafeGrant = remedy.isForPrimary && (facts.isReplicating || remedy.oldestRelease != nil)
+        let isForPerson = role == .primary && (remedy.statements.contains { $0.hasPrefix("STOP REPLICA") } || isUnsafeGrant)
         let statements = isForPerson ? [] : remedy.statements
         if !isForPerson { remedy.statements = [] }
         let hint = remedy.hint(at: nil)

@@ -41,7 +41,8 @@ struct DoctorCommand: CtlCommand {
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let session = MySQLSession(try server.connect(logLevel: connection.logLevel)) { error, _ in ToolError(server: error) }
-        let facts = try session.read(ObservedServer.init(of:))
+        var facts = try session.read(ObservedServer.init(of:))
+        try session.read { (connection) throws(ClientError) in try facts.readAccounts(over: connection) }
         let account = try session.value("SELECT CURRENT_USER()")
         let diagnosis = Diagnosis(of: facts, tables: try NonTransactionalTable.all(in: session), forFailover: failover)
         switch connection.output {

@@ -182,7 +182,7 @@ extension PrimaryChangeCommand {
     /// only warns of the latter.
     ///
     /// - Parameters:
-    ///   - lockouts: see ``lockouts(among:leaving:)``.
+    ///   - lockouts: see ``lockouts(among:leaving:next:)``.
     ///   - writes: returns those of a dry run.
     /// - Throws: if the user declines.
     func confirmRisks(at primary: String, lockouts: [String], in dialogue: Dialogue, writes: () async -> [LongWrite])
@@ -199,18 +199,24 @@ extension PrimaryChangeCommand {
     }
 
     /// The alerts which show that clients may not reach the next primary, each as a sentence.
-    func lockouts(among alerts: [AlertAnswer], leaving primary: String?) -> [String] {
+    ///
+    /// - Parameter next: the server that a dry run would promote.
+    func lockouts(among alerts: [AlertAnswer], leaving primary: String?, next: String? = nil) -> [String] {
         alerts.filter { alert in
             switch AlertCode(rawValue: alert.code) {
             case .proxySilent, .proxyRefused: true
             case .serverLogin: alert.subject != primary && (to == nil || alert.subject == to)
+            case .serverAccounts: alert.subject == next
             default: false
             }
         }.map { "the application may be unable to connect to the new primary: \($0.message)" }
     }
 
     private func lockouts(_ client: AdminClient, leaving primary: String?) async -> [String] {
-        lockouts(among: await alerts(client), leaving: primary)
+        let alerts = await alerts(client)
+        // A server that locks accounts out ranks lower, so it is usually not the next primary.
+        let next = alerts.contains { $0.has(.serverAccounts) } ? try? await plan(client).next : nil
+        return lockouts(among: alerts, leaving: primary, next: next)
     }
 
     private func alerts(_ client: AdminClient) async -> [AlertAnswer] { (try? await client.call(API.status).alerts) ?? [] }

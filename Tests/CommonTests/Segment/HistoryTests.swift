@@ -67,6 +67,7 @@ struct HistoryTests {
             { ($0.failover.policy.stuckSeconds, $0.failover.policy.enablesEvents) = (30, true) },
             { $0.failover.begin(Maintenance(server: "db2", since: 1, until: 2, reason: "r", author: "a", epoch: 3)) },
             { $0.failover.servers[0].zone = "east" },
+            { $0.failover.usersSeen = ["", "app"] },
             { $0.failover.scheduledEvents = ScheduledEvents([.init(database: "shop", name: "purge")], epoch: 1) },
             { _ = $0.closePrimary(of: 1, because: .stuck, at: 1) },
             { _ = $0.adoptPrimary("db2", of: 1, at: 1) },

@@ -116,7 +116,7 @@ extension IntegrationTests {
             await replica.kill()
             try FileManager.default.removeItem(atPath: replica.folder.path("data"))
             try await replica.start()
-            let clone = try await command(of: site, after: "rebuilt it").map { $0 == "ADMIN" ? "root" : $0 }
+            let clone = try await command(of: site, after: "rebuilt it with the primary's release").map { $0 == "ADMIN" ? "root" : $0 }
             async let cloned = site.control(clone + ["--yes"])
             try await eventually("the end of the clone") { !replica.isRunning }
             try await replica.start()

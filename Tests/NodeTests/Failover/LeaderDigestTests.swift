@@ -61,6 +61,8 @@ import Testing
             { $0.hasStoppedWaiting = true }, { $0.hasSavedSwitch = true }, { $0.hasReportedWithoutACK = true },
             { $0.semiSyncReplicas = 2 }, { $0.variables = ["a": "1"] }, { $0.variables = ["a": "2"] }, { $0.persisted = [:] },
             { $0.persisted = ["a": "1"] }, { $0.binlogFilters = ["a": "1"] }, { $0.events = ServerEvents() },
+            { $0.accounts = AccountSamples.accounts(isActive: true) }, { $0.accounts = AccountSamples.accounts(isActive: false) },
+            { $0.accounts = AccountSamples.accounts(isActive: true, isSeen: true) },
             { $0.readers = [DirectReader(serverID: 1, serverUUID: "")] },
         ]
         let digests = changes.map { change in

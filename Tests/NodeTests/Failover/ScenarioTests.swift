@@ -63,7 +63,7 @@ private struct Scenario {
             guard let server = settings.failover[last] else { return false }
             let shown = settings.failover.rows[server.serverUUID].findings
             return (try? settings.acceptRows(of: server, shown: shown, hasFilter: FailoverDecision(view).mayHaveFilter(last))) != nil
-        case "level": view.storesRows = last != "8"
+        case "level": (view.storesRows, view.storesLogins) = (last != "8", last != "8")
         case _ where words[0] == "switchover": view.switchoverAge = Double(words[2])
         case "operator removes": return settings.unregister(last)
         case "proxies are": view.waitsForProxies = last != "drained"
@@ -99,6 +99,9 @@ private struct Scenario {
         case "has restarted":
             (facts.isReadOnly, facts.waitsForACK, facts.isOffline, facts.channels) = (true, false, false, [ReplicationChannel()])
         case "is offline", "is online": facts.isOffline = last == "offline"
+        case "accepts app", "has seen app", "locks out app", "has converted app":
+            view[name].lastAccounts = AccountSamples.accounts(
+                isActive: predicate != "locks out app", isSeen: predicate == "has seen app", isConverted: predicate == "has converted app")
         case "is full": facts.hasFreeConnection = false
         case "refuses logins": view[name].refusesLogin = true
         case "has a global read lock": facts.isLocked = true

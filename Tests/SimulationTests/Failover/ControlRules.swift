@@ -117,6 +117,7 @@ extension FailoverSabotage {
                 server.zone = ""
                 settings.register(server, at: 0)
             }
+        case .forgetsLogins: settings.failover.usersSeen = []
         case .ignoresLeaving: for server in settings.failover.servers { _ = settings.setLeaving(false, of: server.name) }
         case .ignoresDifferences: for server in settings.failover.servers { settings.failover.rows[server.serverUUID].differences = [] }
         case .excludesDiffering:

@@ -68,6 +68,8 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case crossesZones
     /// A server that is being given back is still changed or chosen.
     case ignoresLeaving
+    /// The leader does not know which users the servers saw before their restart.
+    case forgetsLogins
     /// A bypass marks only the primary.
     case bypassSkipsReplicas
     /// A bypass marks only the replicas.

@@ -28,6 +28,7 @@ extension FailoverSimulation {
         var (known, last) = (settings, answers)
         sabotage?.falsify(&known, at: wallClock)
         for name in last.keys where sabotage == .ignoresMarks { last[name]?.facts.bypass = nil }
+        for name in last.keys where hasOldAccount { last[name]?.facts.accounts = accounts(at: name) }
         let primary = settings.failover.primary?.server ?? ""
         let witnesses = SimulatedWitnesses(
             isSilent: isSilent(primary), isRefusing: isRefusing(primary),
@@ -110,6 +111,7 @@ extension FailoverSimulation {
         if let violation = rules.violation(in: action) { fail(violation) }
         checkRows(action, view)
         checkRegions(action, view)
+        checkAccounts(view)
         switch action {
         case .idle, .wait: return
         case .change(let change):

@@ -99,6 +99,8 @@ final class FailoverSimulation {
     /// Whether the comparison of rows has results, and filters are removed.
     let comparesRows: Bool
 
+    /// Whether the application has an account that db3 locks out.
+    let hasOldAccount: Bool
     /// Whether the servers and nodes are in two regions.
     let hasRegions: Bool
     var membership = Membership(members: [Member(named: "n1", .voter)])
@@ -149,6 +151,7 @@ final class FailoverSimulation {
         losesServers = sabotage.map { $0 == .skipsReset } ?? (seed % 5 < 2)
         hasLeaks = sabotage.map { $0 == .trustsCoveredGTIDs } ?? (seed % 6 == 5)
         comparesRows = sabotage.map { $0 == .forgetsFilter || $0 == .ignoresDifferences || $0 == .excludesDiffering } ?? (seed % 9 == 5)
+        hasOldAccount = sabotage.map { $0 == .forgetsLogins } ?? (seed % 100 == 99 && seed > 300)
         hasRegions = sabotage.map { $0 == .ignoresRegions || $0 == .forgetsMove } ?? RegionSeeds.contains(seed)
         acceptedLoss = try! GTIDSet(parsing: sabotage == nil && seed % 7 < 2 ? "ffffffff-ffff-ffff-ffff-ffffffffffff:1-3" : "")
         random = SeededGenerator(seed: seed)
@@ -169,7 +172,7 @@ final class FailoverSimulation {
         if chance(20) { wallSecond = 10_000 }
         // Some clusters still have a member of release 0.8.0, perhaps until some time in the run.
         settings.featureLevel = .oldestWritten
-        if chance(50) || hasLeaks || comparesRows || hasRegions {
+        if chance(50) || hasLeaks || comparesRows || hasRegions || hasOldAccount {
             settings.raiseFeatureLevel(to: .supported)
         } else if chance(50) {
             later(draw(0...Self.duration)) { $0.settings.raiseFeatureLevel(to: .supported) }

@@ -12,7 +12,7 @@ import Testing
     private static let first = environment["KINGBUS_FIRST_SEED"].flatMap { UInt64($0) } ?? 1
     private static let count = environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (isLong ? 20_000 : 300)
     /// They have found a fault, or reach rules that the first 300 seeds miss. A run with `KINGBUS_FIRST_SEED=301` prints seeds for such rules.
-    private static let rareSeeds: [UInt64] = [354, 436, 498, 659, 840, 1125, 100_185, 100_356, 100_545, 100_701, 100_807, 101_631]
+    private static let rareSeeds: [UInt64] = [354, 436, 498, 659, 840, 999, 1125, 100_185, 100_356, 100_545, 100_701, 100_807, 101_631]
     /// The number of seeds with which a mutant must be found.
     private static let mutantSeeds: UInt64 = 300
 

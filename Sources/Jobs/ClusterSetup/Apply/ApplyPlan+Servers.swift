@@ -75,7 +75,7 @@ extension ApplyPlan {
             } else if error.has(.accessDenied) {
                 failure.hint =
                     "run user.sql on the primary and wait until all replicas have applied it, or correct the password-file; "
-                    + "for an empty server, use servers add --clone"
+                    + "for an empty server of the primary's release, use servers add --clone"
             }
             if error.has(.accessDenied), let known, known.role != .primary, known.standing == .member {
                 failure.hint = "\(failure.hint ?? ""). \(AlertAnswer.snapshotHint(for: known.address).naming(cluster: status.clusterName))"
@@ -163,8 +163,9 @@ extension ApplyPlan {
         }
         throw ToolError(
             .failure, "\(replica.join.addition.name) has transactions that \(primary.join.addition.name) does not have: \(errant.brief)",
-            hint: "if it belongs to this replica set, omit it from the file, and add it later with servers add --clone. If these "
-                + "transactions change no data, you can instead inject an empty transaction for each GTID on the primary",
+            hint: "if it belongs to this replica set, omit it from the file, and add it later with servers add --clone. "
+                + "\(CloneDonors.condition) If these transactions change no data, you can instead inject an empty transaction "
+                + "for each GTID on the primary",
             apiCode: .ownTransactions)
     }
 

@@ -129,8 +129,8 @@ package struct AttachJob: PlannedJob {
             ? "the server is missing transactions that carry its server_id \(facts.serverID), and would skip them: \(skipped)"
             : "the server is missing transactions that originated on it, and would skip them unless its server_id has changed: \(own)"
         let hint =
-            "re-clone it from another replica, for example with kingbus-ctl servers add --clone; or change its server_id before you "
-            + "start replication, and run the statements manually"
+            "re-clone it from a server of the same release, for example with kingbus-ctl servers add --clone; "
+            + "or change its server_id before you start replication, and run the statements manually"
         return ToolError(.failure, reason, hint: hint)
     }
 

@@ -104,7 +104,8 @@ struct Attachment {
         }
         let purged = try status.set(status.purgedGTIDSet).subtracting(replica.facts.executed)
         guard purged.isEmpty else {
-            throw refuse("it is missing transactions that the cluster has purged: \(purged)", "re-clone it from another replica first")
+            throw refuse(
+                "it is missing transactions that the cluster has purged: \(purged)", "re-clone it from a server of the same release first")
         }
     }
 
@@ -124,11 +125,12 @@ struct Attachment {
         let own = own(of: unknown)
         guard !own.isEmpty, try isOnlyReplica else {
             return "the cluster may be lagging, or not reading from the primary; check kingbus-ctl status, and run the command again;"
-                + " re-clone the server from another replica only if the primary does not have these transactions either"
+                + " re-clone it from a server of the same release only if the primary does not have these transactions either"
         }
         let advice =
-            "it has the errant transactions \(own); re-clone it from another replica. Alternatively, if these transactions only created"
-            + " accounts, drop the accounts that also exist on the primary, and remove the transactions from gtid_executed: "
+            "it has the errant transactions \(own); re-clone it from a server of the same release. "
+            + "Alternatively, if these transactions only created accounts, drop the accounts that also exist on the primary, "
+            + "and remove the transactions from gtid_executed: "
         // A server that applies transactions soon has more than this set, and would apply them a second time after the reset.
         guard replica.facts.channel?.isApplying != true else {
             let word = ReplicationWords(of: replica.facts.release).replica

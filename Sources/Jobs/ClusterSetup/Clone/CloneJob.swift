@@ -181,9 +181,12 @@ package struct CloneJob: PlannedJob {
                         + "and no replica can be used instead",
                     hint: "kingbus-ctl status shows what to do about \(primary.name)", apiCode: .noDonor)
             }
+            let releases = servers.servers.filter { $0.role == .primary }.compactMap(\.version).map { ServerVersion(parsing: $0) }
+            let caveat = CloneDonors(releases).caveat(for: release)
             throw ToolError(
                 .failure, "no suitable donor for a clone to MySQL \(recipient.facts.version): \(versions.joined(separator: ", "))",
-                hint: "MySQL clones only within a release series, and before 8.0.37 only between identical versions", apiCode: .noDonor)
+                hint: "MySQL clones only within a release series, and before 8.0.37 only between identical versions"
+                    + (caveat.isEmpty ? "" : ".\(caveat)"), apiCode: .noDonor)
         }
         let login = CloneCopy.Login(url: url.expecting(donor.knownIssuer), password: password)
         let session: MySQLSession

@@ -134,11 +134,6 @@ struct CloneSubject {
 
     // MARK: - The donor
 
-    /// Whether MySQL copies between two releases. Before 8.0.37, even the patch level must be equal.
-    static func canCopy(between one: ServerVersion, _ other: ServerVersion) -> Bool {
-        (one.major, one.minor) == (other.major, other.minor) && (one.patch == other.patch || min(one, other) >= ServerVersion(8, 0, 37))
-    }
-
     /// The server to copy from: a sound replica, or else the primary; nil if none has a release that fits.
     /// - Parameter isForced: whether the primary may be the donor although it is marked for its rows.
     static func donor(for name: String, release: ServerVersion, _ servers: ServersAnswer, onlyPrimary: Bool, isForced: Bool = false)
@@ -146,7 +141,7 @@ struct CloneSubject {
     {
         let fitting = servers.servers.filter { server in
             server.name != name && server.isSuspect != true && (server.rowFindings == nil || isForced && server.role == .primary)
-                && server.version.map { canCopy(between: ServerVersion(parsing: $0), release) } == true
+                && server.version.map { CloneDonors.canClone(between: ServerVersion(parsing: $0), release) } == true
         }
         // A candidate has no filter, no hole and no transactions of its own.
         let sound = fitting.filter {

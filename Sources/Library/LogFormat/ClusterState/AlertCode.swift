@@ -83,6 +83,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case serverBehind = "server_behind"
     case serverID = "server_id"
     case serverLogin = "server_login"
+    case serverAccounts = "server_accounts"
     case serverUnknown = "server_unknown"
     case serverOther = "server_other"
     case serverLeaving = "server_leaving"

@@ -43,6 +43,8 @@ public struct FailoverSettings: Hashable, Sendable {
     package var recovery: Recovery?
     package var rows: RowRecord = RowRecord()
     package var regions: Regions = Regions()
+    /// The users that have been seen to log in to a server, and have an account with an optional authentication plugin. Sorted.
+    package var usersSeen: [String] = []
 
     /// The epoch of the primary, or of the last one if all servers were removed; 0 if there was none.
     package var epoch: UInt64 { primary?.epoch ?? retiredEpoch }

@@ -1,7 +1,7 @@
 import LogFormat
 import MySQLClient
 
-/// The first list of the ``FailoverDecision``. Its first six rules also apply during maintenance. The others end a maintenance, or limit
+/// The first list of the ``FailoverDecision``. Its first seven rules also apply during maintenance. The others end a maintenance, or limit
 /// what Kingbus does during one. If no rule applies, ``StepRules`` decide.
 struct ClusterRules: RuleList {
     static let rules: [Rule<Self>] = [
@@ -11,6 +11,7 @@ struct ClusterRules: RuleList {
         Rule("continue the reset of a binlog", \.decision.continueReset),
         Rule("check for transactions that were rolled back elsewhere", \.decision.checkCovers),
         Rule("continue a move to the other region", \.decision.continueMove),
+        Rule("track which users log in", \.decision.trackLogins),
         Rule("end an expired maintenance", \.endMaintenance),
         Rule("hold a replica during maintenance", \.holdInMaintenance),
         Rule("resume the maintenance after a primary change", \.resumeMaintenance),

@@ -79,9 +79,9 @@ extension FailoverDecision {
         // The zone limits only an automatic failover that is under way, and not a server that an operator has named.
         let isAutomatic = view.settings.openPrimary == nil && view.settings.primary?.cause.isAutomatic == true
         if isAutomatic, !isNamed, server.name != namedTarget, let reason = reasonInPlace(of: server) { return reason }
-        // A switchover reverts rather than promote a server whose rows differ.
+        // A switchover reverts rather than promote a server whose rows differ, or that locks the application out.
         if mayRevert, !isNamed, server.name != namedTarget, server.name != view.settings.primary?.former,
-            let reason = reasonInRows(of: server)
+            let reason = reasonInRows(of: server) ?? accountAccess.reasonToAvoid(server.name)
         {
             return reason
         }

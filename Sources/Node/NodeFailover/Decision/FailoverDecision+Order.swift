@@ -22,6 +22,7 @@ extension FailoverDecision {
         let facts = changeable(server.name) ?? ObservedServer()
         let zone = primaryZone
         let refusal = reasonForNoClients(at: server.name)
+        let lockedOut = accountAccess.lockedOut(at: server.name)
         let block = blockOfApplier(at: server.name)
         let risks = facts.findings(for: .primary, .warning)
         let rows = view.settings.rows[server.serverUUID]
@@ -35,6 +36,8 @@ extension FailoverDecision {
             .rule(isWorse: !isNear(server.name), "it can catch up within seconds", "it lags by more than \(Self.nearSeconds) s"),
             // Promoting a server that refuses clients would not end the outage.
             .rule(isWorse: refusal != nil, "it accepts connections", refusal ?? ""),
+            // No login of these accounts may have been seen yet, but a monthly job could need one.
+            .rule(isWorse: !lockedOut.isEmpty, "it locks out no account", "it locks out \(lockedOut.brief)"),
             .rule(isWorse: block != nil, "its applier is not blocked", block ?? ""),
             // A failover would kill the backup.
             .rule(isWorse: facts.hasBackupLock, "it is not running a backup", "it is running a backup"),
@@ -63,7 +66,7 @@ extension FailoverDecision {
         guard let facts = changeable(name) else { return nil }
         if !facts.hasFreeConnection { return "it has reached max_connections" }
         if view[name].refusesLogin { return "a new login of the Kingbus account fails there" }
-        return facts.isStartedByPackage ? "a package upgrade is waiting for it to shut down" : nil
+        return facts.isStartedByPackage ? "a package upgrade is waiting for it to shut down" : accountAccess.reasonToAvoid(name)
     }
 
     /// What keeps a server from applying the transactions that it has received, as a clause; nil if nothing does.

@@ -56,6 +56,7 @@ extension FailoverDecision.View {
         purged = seen.purged
         votingRegion = seen.votingRegion
         storesRows = seen.settings.featureLevel >= .nine
+        storesLogins = seen.settings.featureLevel >= .nine
         address = seen.address
         now = seen.now
         isReadingBinlog = seen.dump.isReading
@@ -63,7 +64,11 @@ extension FailoverDecision.View {
             self[name].facts = response.facts
             self[name].progress = response.progress
         }
-        for (name, response) in seen.lastResponses { self[name].serverID = response.facts.serverID }
+        for (name, response) in seen.lastResponses {
+            self[name].serverID = response.facts.serverID
+            self[name].lastRelease = response.facts.release
+            self[name].lastAccounts = response.facts.accounts
+        }
         for (name, readers) in seen.formerReaders { self[name].formerReaders = readers }
         for name in seen.refusingLogins { self[name].refusesLogin = true }
         for name in seen.requested { self[name].isRequested = true }

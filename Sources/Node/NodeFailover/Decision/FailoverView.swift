@@ -20,6 +20,8 @@ extension FailoverDecision {
 
         /// Whether the cluster's feature level allows the ``RowRecord``.
         var storesRows = true
+        /// Whether it allows ``FailoverSettings/usersSeen``.
+        var storesLogins = true
 
         /// See ``Regions/voting(in:)``.
         package var votingRegion: String?

@@ -19,6 +19,8 @@ package struct HealthCheck: Sendable {
     var logAgeSeconds = 0.0
     /// The last responses of all servers that respond to this node.
     var allFacts: [String: ObservedServer] = [:]
+    /// See ``AccountAccess/accounts``.
+    var accounts: [String: ServerAccounts] = [:]
 
     /// `isWritableForOthers`: another node has just seen the primary accept writes, so perhaps only this node's network is broken.
     package func reasonNotToWrite(to name: String, isWritableForOthers: @autoclosure () -> Bool = false) -> String? {
@@ -45,6 +47,7 @@ package struct HealthCheck: Sendable {
         }
         guard let latest = response else { return "it does not respond" }
         return server.reasonToLeaveAlone(latest.facts) ?? server.reasonToCheck(latest.facts) ?? reasonInReplication(latest)
+            ?? AccountAccess(settings: settings, accounts: accounts).reasonToAvoid(name)
             ?? maxLag.flatMap { reasonInLag(latest, maxLag: $0) }
     }
 

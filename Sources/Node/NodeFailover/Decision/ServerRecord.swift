@@ -67,6 +67,9 @@ package struct ServerRecord: Sendable {
     package var progress: ServerProgress = ServerProgress()
     /// The `server_id` in its last response, however old.
     package var serverID: UInt32?
+    /// The release and the accounts in that response.
+    var lastRelease: ServerVersion?
+    var lastAccounts: ServerAccounts?
     /// The binlog clients that read directly from it when it was last writable, apart from the nodes and the registered servers.
     var formerReaders: [DirectReader] = []
     /// Whether it responds, but a new login fails. Every task needs one.
@@ -92,6 +95,9 @@ package struct ServerRecord: Sendable {
         get { if case .current(let facts) = response { facts } else { nil } }
         set { response = newValue.map(Response.current) ?? .none }
     }
+
+    /// Nil if the server has never responded to this node.
+    package var release: ServerVersion? { facts?.release ?? lastRelease }
 
     var unsettledFacts: ObservedServer? { if case .unsettled(let facts) = response { facts } else { nil } }
 

@@ -1,4 +1,5 @@
 import Common
+import MySQLClient
 import MySQLWire
 
 /// A session on the primary that has been writing for a second or more, and so can delay a switchover or be aborted by it. `SET GLOBAL

@@ -52,6 +52,7 @@ struct ServerLogin {
             if isForPolls { try facts.readStartTime(over: connection) }
             facts.clusterID = clusterID
             facts.record(try ServerMarks(at: connection))
+            try facts.readAccounts(over: connection)
             facts.readers = try DirectReader.all(at: connection)
             return facts
         }

@@ -51,6 +51,9 @@ package final class ServerMonitor: Sendable {
     /// The last response of each server that has ever responded to this node, however old.
     package var lastResponses: [String: Response] { collect(\.response) }
 
+    /// The accounts in the ``lastResponses``.
+    var accounts: [String: ServerAccounts] { collect { $0.response?.facts.accounts } }
+
     /// A hash of each server's rarely changing facts. The leader reports these, and followers with the same hash poll with fewer queries.
     var digests: [String: UInt32] { collect { $0.digest.toReport(respondedAt: $0.respondedAt, at: .now()) } }
 

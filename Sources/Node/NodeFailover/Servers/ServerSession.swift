@@ -418,6 +418,7 @@ struct ServerSession {
 
     /// The default replication channel, or an empty, stopped one if the server has none.
     func defaultChannel() throws(ServerTaskError) -> ReplicationChannel {
-        ReplicationChannel.all(in: try run("SHOW REPLICA STATUS")).first { $0.name.isEmpty } ?? ReplicationChannel()
+        let channel = ReplicationChannel.all(in: try run("SHOW REPLICA STATUS")).first { $0.name.isEmpty }
+        return session.connection.withWorkerError(channel ?? ReplicationChannel())
     }
 }

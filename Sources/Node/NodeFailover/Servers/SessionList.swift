@@ -64,11 +64,6 @@ extension MySQLConnection {
     }
 }
 
-extension ResultSet {
-    /// The values of the first column, without NULLs.
-    var firstColumn: [String] { rows.indices.compactMap { text(row: $0, column: 0) } }
-}
-
 extension StatementBatch {
     init(_ statements: [String]) {
         self.init()

@@ -24,6 +24,8 @@ struct ServerAdmission: Sendable {
     private(set) var known: RegisteredServer?
     /// Whether it is registered with another password.
     let changesPassword: Bool
+    /// For the refusals that advise a clone.
+    var donors: CloneDonors = CloneDonors()
     private let url: MySQLURL
     private let password: SecretBytes
     /// The `server_uuid` with which the cluster serves replicas.
@@ -121,13 +123,14 @@ struct ServerAdmission: Sendable {
     func checkErrant(_ errant: GTIDSet, at facts: ObservedServer) throws(AdminError) {
         guard !errant.isEmpty else { return }
         let isOwn = !errant.committed(at: facts.serverUUID).isEmpty
+        let caveat = donors.caveat(for: facts.release)
         throw .notAdded(
             .ownTransactions, "it has transactions that are not in the cluster log: \(errant.brief)",
             hint: isOwn
-                ? "If it were promoted, these errant transactions would reach all servers. Re-clone it with --clone. "
+                ? "If it were promoted, these errant transactions would reach all servers. Re-clone it with --clone.\(caveat) "
                     + "If they change no data, it is enough to inject an empty transaction for each of these GTIDs on the primary."
                 : "The cluster may be lagging, or may not be replicating from the primary: check kingbus-ctl status, and try again. "
-                    + "If the primary does not have these transactions either, re-clone this server with --clone.")
+                    + "If the primary does not have these transactions either, re-clone this server with --clone.\(caveat)")
     }
 
     /// Checks whether the server's settings fit its role.

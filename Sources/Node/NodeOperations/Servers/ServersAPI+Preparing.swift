@@ -184,7 +184,8 @@ extension ServersAPI: HandoverBackend {
             } catch {
                 throw AdminError.notAdded(
                     .serverUnreachable, "failed to read the errant transactions \(own.brief) from \(server.name): \(error)",
-                    hint: "Try again. If the error persists, re-clone the server with --clone.")
+                    hint:
+                        "Try again. If the error persists, re-clone the server with --clone.\(admission.donors.caveat(for: facts.release))")
             }
         }
     }
@@ -199,7 +200,7 @@ extension ServersAPI: HandoverBackend {
                 .ownTransactions,
                 "it may have the rows of transactions that are empty on the other servers, and its binlog no longer has them: "
                     + unproved.brief,
-                hint: "Re-clone it with --clone.")
+                hint: "Re-clone it with --clone.\(admission.donors.caveat(for: facts.release))")
         }
         // A copy of another server has these GTIDs without their binlog.
         let covered = settings.covered(besides: facts.serverUUID).intersection(facts.executed).subtracting(facts.purged)
@@ -210,13 +211,14 @@ extension ServersAPI: HandoverBackend {
             } catch {
                 throw AdminError.notAdded(
                     .serverUnreachable, "failed to read the transactions \(gtids.brief) from \(server.name): \(error)",
-                    hint: "Try again. If the error persists, re-clone the server with --clone.")
+                    hint:
+                        "Try again. If the error persists, re-clone the server with --clone.\(admission.donors.caveat(for: facts.release))")
             }
         }
         guard case let changing = covered.subtracting(harmless), !changing.isEmpty else { return }
         throw .notAdded(
             .ownTransactions, "it has the rows of transactions that are empty on the other servers: \(changing.brief)",
-            hint: "Re-clone it with --clone.")
+            hint: "Re-clone it with --clone.\(admission.donors.caveat(for: facts.release))")
     }
 
     private static func covering(_ harmless: GTIDSet) -> [String] {
@@ -250,7 +252,7 @@ extension ServersAPI: HandoverBackend {
         try admission.check(facts, settings, log: executed, serverIDs: serverIDs.filter { settings.failover[$0.key] != nil })
         guard isNewReplica else { return harmless }
         if !isCopy { try await checkCovers(at: inventory.facts, admission) }
-        let copy = "Re-clone it with --clone."
+        let copy = "Re-clone it with --clone.\(admission.donors.caveat(for: facts.release))"
         let purged = snapshot.purged.subtracting(facts.executed)
         // A replica of the cluster has its own alert, and may still have them in its relay log.
         guard purged.isEmpty || inventory.facts.channel?.sourceUUID == "\(snapshot.state.serverUUID)" else {

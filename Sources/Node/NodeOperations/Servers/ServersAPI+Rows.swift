@@ -6,6 +6,7 @@ import MySQLClient
 import NodeAdmin
 import NodeConsensus
 import NodeFailover
+import NodeStatus
 
 /// Lets an operator accept a server that is marked because its rows differ, or because it has had a replication filter.
 extension ServersAPI {
@@ -13,15 +14,18 @@ extension ServersAPI {
     func acceptRows(of server: RegisteredServer, shown: [String]) async throws(AdminError) {
         await failover.awaitNewResponse(of: server.name)
         let hasFilter = FailoverDecision(failover.view()).mayHaveFilter(server.name)
-        try await proposer.change { try $0.applyAcceptance(of: server, shown: shown, hasFilter: hasFilter) }
+        let caveat = observer.serverOverview().cloneCaveat(for: server)
+        try await proposer.change { try $0.applyAcceptance(of: server, shown: shown, hasFilter: hasFilter, cloneCaveat: caveat) }
     }
 }
 
 extension ClusterSettings {
     /// Accepts a server's rows. If it is the primary, all replicas are compared again, because they were equal to its predecessor.
-    mutating func applyAcceptance(of server: RegisteredServer, shown: [String], hasFilter: Bool) throws(AdminError) {
+    mutating func applyAcceptance(of server: RegisteredServer, shown: [String], hasFilter: Bool, cloneCaveat: String = "")
+        throws(AdminError)
+    {
         do throws(AcceptanceError) { try acceptRows(of: server, shown: shown, hasFilter: hasFilter) } catch {
-            throw AdminError(error, at: server)
+            throw AdminError(error, at: server, cloneCaveat: cloneCaveat)
         }
         if failover.openPrimary?.name == server.name, !shown.isEmpty { failover.rows.compareAllAgain() }
     }
@@ -71,7 +75,7 @@ extension FailoverSettings {
 }
 
 extension AdminError {
-    fileprivate init(_ error: ClusterSettings.AcceptanceError, at server: RegisteredServer) {
+    fileprivate init(_ error: ClusterSettings.AcceptanceError, at server: RegisteredServer, cloneCaveat: String) {
         switch error {
         case .unseen(let finding):
             self.init(
@@ -81,7 +85,7 @@ extension AdminError {
             self.init(
                 .conflict, code: .changesData,
                 message: "\(server.name) was not accepted, because more than \(RowRecord.maxAccepted) of its tables differ",
-                hint: "Re-clone it with kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --clone. "
+                hint: "Re-clone it with kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --clone.\(cloneCaveat) "
                     + "If the tables differ on purpose, list them under skip of compare-rows in the cluster configuration file.")
         }
     }

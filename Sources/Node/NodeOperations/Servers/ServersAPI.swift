@@ -38,8 +38,10 @@ struct ServersAPI: ServersBackend {
     func admission(of addition: ServerAddition) async throws(AdminError) -> ServerAdmission {
         let state = committed.snapshot.state
         let sourceUUID = state.settings.failover.servers.isEmpty ? await upstream.sourceFacts().serverUUID : ""
-        return try ServerAdmission(
+        var admission = try ServerAdmission(
             addition, to: state.settings, clusterUUID: "\(state.serverUUID)", sourceUUID: sourceUUID, sealer: sealer)
+        admission.donors = observer.serverOverview().cloneDonors(for: addition.name)
+        return admission
     }
 
     /// The `server_id` of the registered servers, by name.
@@ -153,14 +155,14 @@ struct ServersAPI: ServersBackend {
             try observer.serverOverview().requireReadOnly(name)
         }
         if server.standing == .held, FailoverDecision(failover.view()).needsRecloneAfterRecovery(server) {
-            throw .notUndoable(server, "the recovered cluster may have other transactions with their GTIDs")
+            throw notUndoable(server, "the recovered cluster may have other transactions with their GTIDs")
         }
         // The attempt would only take the server away from its readers.
         if server.standing == .held, server.isHeldForOwnTransactions, let later = await failover.transactionAfterErrant(of: server) {
-            throw .notUndoable(server, "\(later) was committed later and may depend on them")
+            throw notUndoable(server, "\(later) was committed later and may depend on them")
         }
         if let purged = failover.monitor.responses[name]?.facts.purged.intersection(server.unchecked), !purged.isEmpty {
-            throw .notUndoable(server, "its binlog no longer has \(purged.brief)")
+            throw notUndoable(server, "its binlog no longer has \(purged.brief)")
         }
         // The log has these GTIDs, so the rejoin would roll nothing back, and the server would keep the rows.
         let registered = committed.snapshot.state.settings.failover
@@ -171,7 +173,7 @@ struct ServersAPI: ServersBackend {
                     message: "\(name) does not respond, so Kingbus cannot check whether it has its rolled-back rows again",
                     hint: "Start \(name), and run the command again.")
             }
-            if let reason = registered.restoredBeforeRollback(facts) { throw .notUndoable(server, reason) }
+            if let reason = registered.restoredBeforeRollback(facts) { throw notUndoable(server, reason) }
         }
         if let shown = acceptance.rowFindings { try await acceptRows(of: server, shown: shown) }
         if server.durability == .suspect { try await accept(suspect: server) }
@@ -185,13 +187,22 @@ struct ServersAPI: ServersBackend {
         return serversAnswer()
     }
 
+    private func notUndoable(_ server: RegisteredServer, _ reason: String) -> AdminError {
+        let caveat = observer.serverOverview().cloneCaveat(for: server)
+        return AdminError(
+            .conflict, code: .notUndoable, message: "the errant transactions of \(server.name) cannot be rolled back: \(reason)",
+            hint: "Re-clone it with kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --clone.\(caveat) "
+                + "To keep the changes on this server only, run kingbus-ctl servers errant \(server.name) --cover --force.")
+    }
+
     /// A person accepts that the server may lack rows.
     private func accept(suspect server: RegisteredServer) async throws(AdminError) {
         let durability: Durability
         do throws(NodeError) { durability = try await failover.accept(suspect: server) } catch {
             throw AdminError(
                 .conflict, code: .serverRefuses, message: "\(server.name) remains suspect: \(error)",
-                hint: "Try again once this error is resolved, or re-clone the server with kingbus-ctl servers add --clone.")
+                hint: "Try again once this error is resolved, or re-clone the server with kingbus-ctl servers add --clone."
+                    + observer.serverOverview().cloneCaveat(for: server))
         }
         try await proposer.commitStep(of: failover) { settings in
             settings.discardComparisons(afterCrashOf: server)
@@ -217,13 +228,6 @@ struct ServersAPI: ServersBackend {
 }
 
 extension AdminError {
-    fileprivate static func notUndoable(_ server: RegisteredServer, _ reason: String) -> AdminError {
-        AdminError(
-            .conflict, code: .notUndoable, message: "the errant transactions of \(server.name) cannot be rolled back: \(reason)",
-            hint: "Re-clone it with kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --clone. "
-                + "To keep the changes on this server only, run kingbus-ctl servers errant \(server.name) --cover --force.")
-    }
-
     /// The primary cannot be removed while there are other servers.
     static func isPrimary(_ name: String) -> AdminError {
         AdminError(

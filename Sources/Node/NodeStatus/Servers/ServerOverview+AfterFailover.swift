@@ -42,8 +42,7 @@ extension ServerOverview {
     private func grantForEvents(_ facts: ObservedServer) -> String? {
         guard let grants = facts.grants else { return nil }
         if ["SUPER", "SET_ANY_DEFINER", "SET_USER_ID"].contains(where: { grants.has($0) }) { return grants.statement(for: ["EVENT"]) }
-        let hasOldServer = view.allFacts.values.contains { $0.release < ServerVersion(8, 2, 0) }
-        return grants.statement(for: ["EVENT", hasOldServer ? "SUPER" : "SET_ANY_DEFINER"])
+        return grants.statement(for: ["EVENT", doAllServersRun(atLeast: ServerVersion(8, 2, 0)) ? "SET_ANY_DEFINER" : "SUPER"])
     }
 
     /// An alert for each hook that has failed recently, unless the hook has run again for the same kind of event.

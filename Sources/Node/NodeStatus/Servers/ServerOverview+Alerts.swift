@@ -36,7 +36,9 @@ extension ServerOverview {
                     "This node may have missed a failover. Before you change \(server.name), check the status on the leader. "
                     + "If there is no leader, check read_only on all servers."
             } else if !isPrimary(server), alert.needsCopy || alert.code == .serverHeld, hasDonor(for: server) {
-                alert.hint += " To re-clone \(server.name) and resume its replication in one step, run \(Self.cloneCommand(server))."
+                let caveat = cloneCaveat(for: server)
+                let purpose = "To re-clone \(server.name) and resume its replication" + (caveat.isEmpty ? " in one step" : "")
+                alert.hint += " \(purpose), run \(Self.cloneCommand(server)).\(caveat)"
             }
             return alert
         }
@@ -44,11 +46,7 @@ extension ServerOverview {
 
     /// Whether another server could be the donor of a clone. A primary is needed, too: the copy replicates before it is registered.
     private func hasDonor(for server: RegisteredServer) -> Bool {
-        guard let primary = settings.openPrimary, !view.isPrimaryUnreachable else { return false }
-        return settings.servers.contains { other in
-            other.name != server.name && other.standing == .member && !other.mayLackRows(view[other.name].facts)
-                && !settings.rows[other.serverUUID].isMarked && (other.name == primary.name || view[other.name].facts != nil)
-        }
+        settings.openPrimary != nil && !view.isPrimaryUnreachable && !donors(for: server.name).isEmpty
     }
 
     /// Whether the alert's hint would do harm if this node has missed a failover. A partitioned node still has the former primary as the
@@ -109,6 +107,7 @@ extension ServerOverview {
         let primaryChecks = [blockedWritesAlert, semiSyncAlert, purgedAlert, stoppedEventsAlert]
         let commonChecks = [serverIDAlert, settingsAlert, missingChannelAlert, eventPrivilegesAlert, packageUpdateAlert]
         for check in (isPrimary(server) ? primaryChecks : [writableAlert]) + commonChecks { alerts.append(check(server, facts)) }
+        alerts.append(accountsAlert(server, facts))
         if isChosen(server) {
             alerts.append(catchUpAlert(server, facts))
         } else if !isPrimary(server) {
@@ -130,7 +129,7 @@ extension ServerOverview {
         guard let facts = view[server.name].facts else { return isPrimary(server) ? [loginAlert(server), noResponseAlert(server)] : [] }
         if let alert = unmanagedAlert(server, facts) { return isPrimary(server) ? [alert] : [] }
         let ofRole = isPrimary(server) ? [blockedWritesAlert(server, facts), semiSyncAlert(server, facts)] : [writableAlert(server, facts)]
-        return ofRole + [packageUpdateAlert(server, facts)]
+        return ofRole + [packageUpdateAlert(server, facts), isPrimary(server) ? accountsAlert(server, facts) : nil]
     }
 
     /// Why the leader's last task on a server failed, as the end of a message; empty if no task has failed.

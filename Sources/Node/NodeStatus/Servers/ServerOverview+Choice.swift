@@ -90,6 +90,9 @@ extension ServerOverview {
         if let server = next.flatMap({ settings[$0] }), let reason = decision.reasonInRows(of: server) {
             warnings.append("\(server.name) would be promoted although \(reason)")
         }
+        if let next, let reason = decision.accountAccess.reasonToAvoid(next) {
+            warnings.append("\(next) would be promoted although \(reason)")
+        }
         if let next, decision.isFarFromVotes(next), let region = settings.regions.region(of: next) {
             let voters = settings.regions.members(in: region, of: cluster.membership).map(\.name)
             if (1...2).contains(voters.count) {

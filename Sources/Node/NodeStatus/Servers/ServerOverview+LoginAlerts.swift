@@ -145,7 +145,7 @@ extension ServerOverview {
 
     /// The hint for a server that was reinstalled, or is to be.
     private static func replacementHint(_ server: RegisteredServer) -> String {
-        "To replace it with an empty server, run \(cloneCommand(server)) --login ADMIN."
+        "To replace it with an empty server of the primary's release, run \(cloneCommand(server)) --login ADMIN."
     }
 }
 
@@ -153,7 +153,7 @@ extension RegisteredServer {
     /// What to do if the server has a ``NewIssuer``. Without a login, Kingbus cannot see whether it still has its data.
     package var newIssuerHint: String {
         "If you have replaced its certificate, run kingbus-ctl servers add \(name) \(ShellText.word(url)) --yes. "
-            + "If you have rebuilt it, run \(ServerOverview.cloneCommand(self)) --login ADMIN. "
+            + "If you have rebuilt it with the primary's release, run \(ServerOverview.cloneCommand(self)) --login ADMIN. "
             + "Otherwise find out which host has its address."
     }
 }

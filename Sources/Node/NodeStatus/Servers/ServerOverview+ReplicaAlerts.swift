@@ -72,7 +72,8 @@ extension ServerOverview {
         guard channel.isConnected, channel.isApplying else {
             let hint =
                 if !channel.applierError.isEmpty {
-                    Remedy(needsCopy: true).hint(at: name) + " Or fix the cause on that server and run START REPLICA."
+                    pluginAdvice(for: server, facts) + Remedy(needsCopy: true).hint(at: name)
+                        + " Or fix the cause on that server and run START REPLICA."
                 } else if channel.isRefused {
                     Self.attachHint(server)
                 } else if !channel.isReceiving || !channel.isApplying {
@@ -106,7 +107,7 @@ extension ServerOverview {
         let failure = failureSuffix(at: server)
         // Some privileges are normally only advice. If a task has failed for a missing privilege, the hint grants them.
         let isDenied = !failure.isEmpty && cluster.failover.isDenied(at: server.name)
-        let privileges = isDenied ? facts.findings(for: .primary, .advice).filter(\.remedy.isForPrimary) : []
+        let privileges = isDenied ? advice(in: facts, for: .primary).filter(\.remedy.isForPrimary) : []
         let hasApplierError = facts.channel?.applierError.isEmpty == false
         // The applier may have failed on a row that is rolled back by now, so a restart can be enough. Without a primary, Kingbus does not
         // restart the applier itself.
@@ -116,7 +117,7 @@ extension ServerOverview {
         let kill = failure.isEmpty || isFenced ? "" : Self.killAdvice(server)
         let hint =
             if needsCopy {
-                Remedy(needsCopy: true).hint(at: server.name)
+                pluginAdvice(for: server, facts) + Remedy(needsCopy: true).hint(at: server.name)
             } else if mayBeCured {
                 Remedy(["START REPLICA SQL_THREAD"]).hint(at: server.name) + " If the applier stops again, re-clone the server."
             } else if let alert = facts.channel.flatMap(replicationTLSAlert) {

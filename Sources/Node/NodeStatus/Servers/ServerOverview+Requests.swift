@@ -81,10 +81,11 @@ extension ServerOverview {
             reason(notToPromote: server, isForced: isForced, isNamed: request.to != nil).map { "\(server.name): \($0)" }
         }
         guard reasons.count == wanted.count else { return }
+        let advice = isForced ? "" : switchoverAdvice(for: wanted) + accountsAdvice(for: wanted)
         throw AdminError(
             .conflict, code: .noCandidate,
             message: "no server can take over from \(settings.openPrimary?.name ?? primary.former): " + reasons.joined(separator: "; "),
-            hint: settings.openPrimary.map { "\($0.name) remains the primary.\(isForced ? "" : switchoverAdvice(for: wanted))" }
+            hint: settings.openPrimary.map { "\($0.name) remains the primary.\(advice)" }
                 ?? "The primary change in progress continues.")
     }
 

@@ -77,7 +77,9 @@ extension ServerOverview {
                 "\(Self.listKeys) Copy them to \(server.name), in a session with sql_log_bin = 0; triggers fire there. \(repairEnd)")
         }
         if let best = successors.first(where: unmarked.contains) {
-            steps.append("To go back to a complete server, run kingbus-ctl switchover --to \(best), and then \(Self.cloneCommand(server)).")
+            steps.append(
+                "To go back to a complete server, run kingbus-ctl switchover --to \(best), and then \(Self.cloneCommand(server))."
+                    + cloneCaveat(for: server))
         }
         steps.append("To accept the primary's rows as the right ones, run kingbus-ctl servers rejoin \(server.name).")
         return ServerAlert(

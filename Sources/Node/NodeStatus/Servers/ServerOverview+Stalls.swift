@@ -91,7 +91,8 @@ extension ServerOverview {
             predicate: "is the primary and has GTIDs that are not in its binlog, possibly from an imported SQL dump: \(missing.brief); "
                 + "their rows do not replicate to any other server",
             hint: "Run kingbus-ctl upstream skip --gtid \(ShellText.word("\(missing)".filter { !$0.isWhitespace })). "
-                + "Then re-clone each replica with servers add --clone --from-primary, unless the dump was also imported on it.")
+                + "Then re-clone each replica with servers add --clone --from-primary, unless the dump was also imported on it. "
+                + CloneDonors.condition)
     }
 
     /// The primary's `gtid_purged` that the cluster log lacks, without the primary's own transactions: a follower's log may only lag.

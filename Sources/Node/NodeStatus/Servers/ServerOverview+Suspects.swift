@@ -16,7 +16,7 @@ extension ServerOverview {
         }
         let accept = "If you accept that rows may be missing, run kingbus-ctl servers rejoin \(server.name)."
         let hasCandidate = !decision.candidates(besides: [settings.openPrimary?.name ?? "", server.name]).isEmpty
-        let clone = Self.cloneCommand(server)
+        let (clone, caveat) = (Self.cloneCommand(server), cloneCaveat(for: server))
         // A suspect server cannot be a donor. If the primary is suspect, too, and there is no candidate, a replica's clone has to wait.
         let suspectPrimary = settings.openPrimary.flatMap { $0.durability == .suspect && !hasCandidate ? $0.name : nil }
         let delay = view[server.name].facts?.channel?.delaySeconds ?? 0
@@ -24,9 +24,9 @@ extension ServerOverview {
             if !isPrimary(server) {
                 (suspectPrimary.map { "First resolve the suspect primary \($0), because there is no server to clone from. " } ?? "")
                     + (delay > 0 ? "Stop replication on this server, and set SOURCE_DELAY = 0 until it is re-cloned. " : "")
-                    + "Run \(clone). \(accept)"
+                    + "Run \(clone).\(caveat) \(accept)"
             } else if hasCandidate {
-                "Promote another server with kingbus-ctl failover. Then run \(clone). \(accept)"
+                "Promote another server with kingbus-ctl failover. Then run \(clone).\(caveat) \(accept)"
             } else {
                 "No other server can be promoted now, so you cannot re-clone it with \(clone) yet. \(accept)"
             }

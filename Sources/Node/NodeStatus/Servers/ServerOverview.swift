@@ -129,7 +129,7 @@ package struct ServerOverview: Sendable {
                         + "changed, Kingbus may fail over. Grant the role's privileges directly to the account, and then restart the "
                         + "nodes one at a time."))
         }
-        for advice in view[server.name].facts?.findings(for: role(of: server), .advice) ?? [] {
+        for advice in view[server.name].facts.map({ self.advice(in: $0, for: role(of: server)) }) ?? [] {
             let sentences: [String] = ["advice: \(advice.problem).", advice.meaning, advice.remedy.hint(at: server.name)]
             problems.append(ServerProblem(.advice, sentences.filter { !$0.isEmpty }.joined(separator: " ")))
         }

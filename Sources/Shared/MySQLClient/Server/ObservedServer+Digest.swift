@@ -18,6 +18,10 @@ extension ObservedServer {
         for (kind, names) in [("enabled", events?.enabled), ("disabled", events?.stopped)] {
             lines += (names ?? []).map { "\(kind) \($0.database).\($0.name)" }
         }
+        if let accounts {
+            lines += ["accounts \(accounts.areListed)"] + accounts.activePlugins.map { "plugin \($0)" }
+            lines += accounts.unlocked.map { "account \($0.user)@\($0.host) \($0.plugin) \(accounts.usersSeen.contains($0.user))" }
+        }
         lines += readers.map { "reader \($0.serverID) \($0.serverUUID) \($0.host):\($0.port)" }
         let bytes = Array(lines.sorted().joined(separator: "\n").utf8)
         return CRC32.checksum(of: bytes.span.bytes)

@@ -158,6 +158,7 @@ extension ObservedServer {
     package mutating func adopt(_ newer: ObservedServer) {
         let before = steady
         (variables, readers, events) = (newer.variables, newer.readers, newer.events ?? events)
+        if let found = newer.accounts, found != accounts { accounts = found }
         if newer.areBinlogFiltersKnown { (binlogFilters, areBinlogFiltersKnown) = (newer.binlogFilters, true) }
         (hasReportedWithoutACK, hasSavedSwitch, persisted) = (
             newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted ?? (newer.isUnattended ? persisted : nil)
@@ -187,6 +188,7 @@ extension ObservedServer {
             if !isReadOnly, executed == before { try readSlowCommits(connection) }
         }
         channels = try connection.permitted(ReplicationWords(of: release).showStatus).map(ReplicationChannel.all) ?? []
+        channels = channels.map(connection.withWorkerError)
         do throws(ClientError) {
             if scope == .all || isPrimary { try readStatus(connection, waits: waits) }
             guard release >= Self.firstWithTables else { return }
@@ -279,7 +281,7 @@ extension ObservedServer {
     // These tables have rows also with performance_schema=OFF, except error_log.
 
     /// The time limit also ends the wait for the lock of the privileges. SHOW has no such limit.
-    private static let timedSelect = "SELECT /*+ MAX_EXECUTION_TIME(300) */"
+    static let timedSelect = "SELECT /*+ MAX_EXECUTION_TIME(300) */"
     private static let timeIsOver = ErrorCode(rawValue: 3024)
 
     private static let statusVariables = ["Rpl_semi_sync_source_clients", "Rpl_semi_sync_source_status", "Threads_connected"].flatMap {

@@ -73,6 +73,8 @@ package struct ObservedServer: Hashable, Sendable {
     package var events: ServerEvents?
     /// Nil if it was not asked.
     package var grants: Grants?
+    /// Nil if it was not asked. Only the nodes and `doctor` ask; see ``readAccounts(over:)``.
+    package var accounts: ServerAccounts?
     /// Whether the user was seen to have no active role.
     package var lacksRole: Bool = false
     /// See ``MySQLConnection/hasNativePassword``.

@@ -47,7 +47,7 @@ package struct ReplicaServer: Sendable {
     package var hintForStoppedApplier: String {
         let causes = findings.filter { $0.levels[.replica] != .advice }
         guard !causes.isEmpty else {
-            return "fix the error on the replica and restart replication, or re-clone the replica from another one"
+            return "fix the error on the replica and restart replication, or re-clone the replica from a server of the same release"
         }
         return "The replica's settings may be the cause: \(causes.problems). \(causes.hint(at: nil)) Then run this command again."
     }
@@ -97,9 +97,12 @@ extension ReplicaServer {
 extension MySQLConnection {
     /// The transaction and the error of the worker that has stopped a channel; nil if the server does not report it, as before MySQL 5.7.
     /// With several workers, `SHOW REPLICA STATUS` only refers to it.
-    package func workerFailure(on channel: String) -> (gtid: String, number: Int, message: String)? {
+    ///
+    /// - Parameter isTimed: whether the query has the time limit of a poll.
+    package func workerFailure(on channel: String, isTimed: Bool = false) -> (gtid: String, number: Int, message: String)? {
         // MySQL 5.7 finds no row of a stopped worker if the statement selects and sorts them.
-        guard let rows = try? query("SELECT * FROM performance_schema.replication_applier_status_by_worker") else { return nil }
+        let select = isTimed ? ObservedServer.timedSelect : "SELECT"
+        guard let rows = try? query("\(select) * FROM performance_schema.replication_applier_status_by_worker") else { return nil }
         func text(_ row: Int, _ column: String) -> String { rows.text(row: row, column: column) ?? "" }
         let failed = rows.rows.indices.filter { text($0, "CHANNEL_NAME") == channel && text($0, "LAST_ERROR_NUMBER") != "0" }
         guard let row = failed.min(by: { text($0, "LAST_ERROR_TIMESTAMP") < text($1, "LAST_ERROR_TIMESTAMP") }) else { return nil }

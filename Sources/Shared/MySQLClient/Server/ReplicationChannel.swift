@@ -45,7 +45,7 @@ package struct ReplicationChannel: Hashable, Sendable {
 
     /// Why it does not apply, or else why it does not receive, without the values of rows; empty if nothing is wrong.
     package var error: String {
-        applierError.isEmpty ? receiverError : applierError.withoutValues + (applierErrorCode.map { " (error \($0.rawValue))" } ?? "")
+        applierError.isEmpty ? receiverError : applierErrorWithoutValues + (applierErrorCode.map { " (error \($0.rawValue))" } ?? "")
     }
 
     /// Whether TLS with the source fails, as for a missing file or a certificate of another CA: `CR_SSL_CONNECTION_ERROR`.

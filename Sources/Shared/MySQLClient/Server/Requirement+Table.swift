@@ -86,7 +86,9 @@ extension Requirement {
         ) { facts in
             // Once the filter is gone, nothing shows that the replicas differ.
             let isSource = facts.channel == nil || !facts.isReplicating && !facts.isReadOnly
-            let remark = "Its replicas are missing the filtered changes. Re-clone each replica with servers add --clone --from-primary."
+            let remark =
+                "Its replicas are missing the filtered changes. Re-clone each replica with servers add --clone --from-primary. "
+                + CloneDonors.condition
             return facts.binlogFilters.sorted { $0.key < $1.key }.map {
                 Finding($0.key, is: $0.value, Remedy(option: .remove($0.key), remark: isSource ? remark : nil))
             }
@@ -476,9 +478,25 @@ extension Requirement {
             levels: [.upstream: .advice, .primary: .advice],
             meaning: "After an upgrade to MySQL 8.4, an account with mysql_native_password cannot log in.", reads: []
         ) { facts in
+            // The remedy is only a remark, because a script that ran the statement would replace the password.
+            func finding(_ problem: String, _ account: String) -> [Finding] {
+                [Finding("authentication plugin", problem, Remedy(remark: ServerAccounts.conversion(of: account)))]
+            }
+            let native = facts.accounts?.unlocked.filter { $0.plugin == ServerAccounts.nativePlugin } ?? []
+            if let first = native.first { return finding("these accounts use mysql_native_password: \(native.brief)", first.name) }
             guard facts.hasNativePassword, facts.release >= ServerVersion(8, 0, 4), let account = facts.grants?.account else { return [] }
-            let remedy = Remedy(["ALTER USER \(account) IDENTIFIED WITH caching_sha2_password BY 'ITS PASSWORD'"], isForPrimary: true)
-            return [Finding("authentication plugin", "the Kingbus account uses mysql_native_password", remedy)]
+            return finding("the Kingbus account uses mysql_native_password", account)
+        },
+        Requirement(
+            name: "privileges to check accounts", wanted: "SELECT on mysql.user, while mysql_native_password is active",
+            levels: [.primary: .advice], meaning: "Kingbus cannot see which accounts an upgraded server would lock out.", reads: []
+        ) { facts in
+            guard let accounts = facts.accounts, !accounts.areListed, accounts.activePlugins.contains(ServerAccounts.nativePlugin),
+                let account = facts.grants?.account
+            else { return [] }
+            // These columns have no password hashes.
+            let remedy = Remedy(["GRANT SELECT (User, Host, plugin, account_locked) ON mysql.user TO \(account)"], isForPrimary: true)
+            return [Finding("privileges", "the Kingbus account is missing SELECT on mysql.user", remedy)]
         },
         // MySQL keeps the privileges of a session with a role in that session. Without one, SET GLOBAL and KILL wait for the lock of the accounts.
         Requirement(

@@ -110,6 +110,8 @@ package struct Remedy: Hashable, Sendable {
     package var needsCopy: Bool
     /// What must be done or known besides, as sentences.
     package var remark: String?
+    /// The oldest release that can apply the statements, if they replicate and some supported release cannot.
+    package var oldestRelease: ServerVersion?
 
     package init(
         _ statements: [String] = [], isForPrimary: Bool = false, option: Option? = nil, needsCopy: Bool = false, remark: String? = nil
@@ -191,16 +193,17 @@ extension Requirement {
     ///
     /// - Parameter oldest: the first release that has them.
     static func privileges(
-        _ name: String, _ wanted: [String], from oldest: ServerVersion = ServerVersion(0, 0, 0), _ levels: [Role: Level], _ meaning: String
+        _ name: String, _ wanted: [String], from oldest: ServerVersion? = nil, _ levels: [Role: Level], _ meaning: String
     ) -> Self {
         Self(name: name, wanted: wanted.joined(separator: ", "), levels: levels, meaning: meaning, reads: []) { facts in
-            guard let grants = facts.grants, facts.release >= oldest else { return [] }
+            guard let grants = facts.grants, facts.release >= oldest ?? facts.release else { return [] }
             // SUPER allows the same statements.
             let wanted = wanted.filter { $0 != "REPLICATION CLIENT" || !grants.has("SUPER") }
             let missing = wanted.filter { !grants.has($0) }.joined(separator: ", ")
-            return grants.statement(for: wanted).map {
-                [Finding("privileges", "the Kingbus account is missing \(missing)", Remedy([$0], isForPrimary: true))]
-            } ?? []
+            guard let statement = grants.statement(for: wanted) else { return [] }
+            var remedy = Remedy([statement], isForPrimary: true)
+            remedy.oldestRelease = oldest
+            return [Finding("privileges", "the Kingbus account is missing \(missing)", remedy)]
         }
     }
 }

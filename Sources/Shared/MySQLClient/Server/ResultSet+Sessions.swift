@@ -54,3 +54,8 @@ extension ResultSet {
         return nil
     }
 }
+
+extension ResultSet {
+    /// The values of the first column, without NULLs.
+    package var firstColumn: [String] { rows.indices.compactMap { text(row: $0, column: 0) } }
+}
