@@ -51,6 +51,8 @@ final class TaskRunner: Sendable {
         if let facts = view[name].facts {
             target.bypassID = facts.bypass?.record.id ?? 0
             target.isReceiving = facts.channel?.isReceiving == true
+            let clusterUUID = "\(environment.consensus.committed.snapshot.state.serverUUID)"
+            target.hasOtherSource = !["", clusterUUID].contains(facts.channel?.sourceUUID ?? "")
         }
         target.isCurrent = validityCheck(of: task, on: name, epoch: epoch, term: term)
         target.login = environment.nodeLogin(of: server.name)
@@ -116,6 +118,12 @@ final class TaskRunner: Sendable {
         reporter.updateStatus { $0.recordTaskEnd(at: name, failure: nil, at: .now()) }
         if task.isRestoring { logger.notice("\(name): applied the settings that Kingbus requires", metadata: ["goal": "\(task.goal)"]) }
         if task == .renewLogin { logger.notice("\(name) now uses the current replication password") }
+        if case .installPlugin = task {
+            logger.notice("\(name) has the semi-sync plugin again")
+            // Only a login shows the plugin's variables, and a dump that began without the plugin cannot acknowledge commits.
+            environment.monitor.logInNow(name)
+            environment.upstream.checkServerInUse()
+        }
         if case .refetchRelayLog = task { logger.notice("\(name) could not read its relay log and is fetching those transactions again") }
         if case .receive(let address) = task { logger.notice("\(name) now replicates from the node at \(address)") }
         // `Upstream` may have refused the server because it was still a replica. Let it connect again at once.

@@ -125,7 +125,9 @@ final class Node: Sendable {
             let state = consensus.committed.snapshot.state
             return reports.ageSeconds(at: id, in: state.membership, applied: state.index, hasLeader: consensus.hasLeader)
         } firstCommit: { [mysql] gtids, deadline in
-            try? await mysql.search(isOver: { .now >= deadline }, { .now < deadline ? try $0.time(ofFirstOf: gtids) : nil })
+            let found = try? await mysql.search(
+                isOver: { .now >= deadline }, { .now < deadline ? try $0.firstTransaction(of: gtids) : nil })
+            return found.map { (time: $0.time, serverID: $0.serverID) }
         }
         failover = Failover(
             consensus: consensus, upstream: upstream, sealer: sealer, times: times, address: configuration.mysqlAdvertise,

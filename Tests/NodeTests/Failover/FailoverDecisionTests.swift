@@ -455,7 +455,7 @@ struct FailoverDecisionTests {
         #expect(Self.next(view) { ($0.log, $0.required) = (Self.set("db1:1-9"), Self.set("db1:1-9")) } != recoverLostTransactions)
         // A leader has died while the server had another server_id.
         (view["db1"].facts!.channels[0].isReceiving, view["db1"].facts!.isOffline) = (true, false)
-        view["db1"].facts!.serverID = ObservedServer.borrowedServerIDs.lowerBound
+        view["db1"].facts!.serverID = BorrowedServerID.range.lowerBound
         #expect(Self.next(view) == recoverLostTransactions)
         view["db1"].facts!.executed = view.log
         #expect(Self.next(view) == .change(.standing(.member, of: "db1")))

@@ -104,6 +104,26 @@ private struct Scenario {
         case "has a global read lock": facts.isLocked = true
         case "has failed": view[name].hasFailed = true
         case "has saved that it starts without replication": facts.persisted = ["skip_replica_start": "ON"]
+        case "has saved the settings of a primary": facts.persisted = ["skip_replica_start": "ON", "super_read_only": "ON"]
+        case "has saved nothing":
+            facts.persisted = [:]
+            facts.checkRequirements()
+        case "is refused by a node":
+            (facts.channels[0].isReceiving, facts.channels[0].isConnected) = (false, false)
+            facts.channels[0].receiverErrorCode = ErrorCode(rawValue: 13114)
+        case "would skip its next transaction":
+            let log = LogMoment(required: view.required, serverIDOfFirst: { [id = facts.serverID] _ in id })
+            view[name].progress.record(facts, log: log, at: .uptimeNanoseconds(0))
+        case "has borrowed a server_id": facts.variables["init_connect"] = "/* kingbus-restores server_id=2 */"
+        case "has its own server_id": facts.variables["init_connect"] = ""
+        case "has no plugin", "has the plugin":
+            facts.variables["version"] = facts.version
+            facts.variables[Requirement.semiSyncSwitch] = predicate == "has the plugin" ? "OFF" : nil
+            facts.checkRequirements()
+        case "writes no binlog":
+            facts.variables["log_bin"] = "OFF"
+            facts.checkRequirements()
+        case _ where predicate.hasSuffix(" times to open"): view[name].failedOpenings = Int(predicate.filter(\.isNumber)) ?? 0
         case "has purged \(last)": facts.purged = ServerSamples.set(last)
         case "has only received \(last)": facts.channels[0].retrieved = ServerSamples.set(last)
         case "has the rows of \(last)": view[name].evidence.inspected = ServerSamples.set(last)
@@ -140,7 +160,7 @@ private struct Scenario {
     /// The next action and its rule, as text.
     mutating func decide() -> String {
         let step = settings.failover.primary
-        view.settings = settings.failover
+        (view.settings, view.isOrderChecked) = (settings.failover, view.storesRows)
         view.isPrimaryUnreachable = view[step?.server ?? ""].facts == nil
         (view.isReadingBinlog, view.isOwnStep) = (settings.failover.openPrimary != nil && !view.isPrimaryUnreachable, true)
         view.setBypasses(marks: view.allFacts.values.compactMap(\.bypass))

@@ -566,6 +566,35 @@ extension ReplicaStreamTests {
         }
     }
 
+    /// The dump of a server that has written all transactions of the log, with the `server_id` 1.
+    private func streamOfWriter(_ held: GTIDSet, serverID: UInt32, isRegistered: Bool = true) throws -> ReplicaStream {
+        _ = try fill()
+        let server = RegisteredServer(name: "db1", url: "mysql://k@db1", sealedPassword: [], serverUUID: "\(SourceFile.source)")
+        if isRegistered { try fixture.change { $0.register(server, at: 1) } }
+        var request = request(.gtids(held))
+        (request.serverID, request.replicaUUID) = (serverID, server.serverUUID)
+        return try stream(request)
+    }
+
+    @Test func `a registered server is not sent a transaction with its own server_id`() throws {
+        let stream = try streamOfWriter(SourceFile.set("1-2"), serverID: 1)
+        let failure = #expect(throws: DumpFailure.self) { try bytes(stream) }
+        #expect(failure?.packet == DumpFailure.ownServerID(1, of: SourceFile.gtid(3)).packet)
+        #expect(stream.selection.sentTransactions == 0)
+    }
+
+    @Test(arguments: [(1 as UInt32, false), (2, true)])
+    func `a reader gets its own transactions if it has another server_id, or is not registered`(id: UInt32, isRegistered: Bool) throws {
+        let stream = try streamOfWriter(SourceFile.set("1-2"), serverID: id, isRegistered: isRegistered)
+        #expect(types(try events(stream)).count { $0 == .gtid } == 3)
+    }
+
+    @Test func `a registered server is not sent its own transaction after a later one`() throws {
+        let stream = try streamOfWriter(SourceFile.set("1-2:5"), serverID: 2)
+        let failure = #expect(throws: DumpFailure.self) { try bytes(stream) }
+        #expect(failure?.packet == DumpFailure.skipped(SourceFile.gtid(3), later: SourceFile.set("5")).packet)
+    }
+
     @Test(arguments: ["", "1-3", "1-4", "1-5"]) func `a heartbeat's position is never before the one that a replica has counted`(
         held: String
     ) throws {

@@ -99,6 +99,9 @@ final class FailoverSimulation {
     /// Whether the comparison of rows has results, and filters are removed.
     let comparesRows: Bool
 
+    /// Whether the run has the faults of ``causeRestoreOrUpgrade()``.
+    let hasRestores: Bool
+
     /// Whether the servers and nodes are in two regions.
     let hasRegions: Bool
     var membership = Membership(members: [Member(named: "n1", .voter)])
@@ -143,11 +146,13 @@ final class FailoverSimulation {
 
     init(seed: UInt64, sabotage: FailoverSabotage? = nil) {
         self.sabotage = sabotage
-        hasBypasses = sabotage?.needsBypass ?? seed.isMultiple(of: 3)
-        hasUnsyncedServer = sabotage.map { $0 == .trustsUnsyncedServer } ?? (seed % 6 == 1)
-        hasMishaps = sabotage == nil && seed % 4 >= 2
-        losesServers = sabotage.map { $0 == .skipsReset } ?? (seed % 5 < 2)
-        hasLeaks = sabotage.map { $0 == .trustsCoveredGTIDs } ?? (seed % 6 == 5)
+        let isUsual = !Self.restoreSeeds.contains(seed)
+        hasRestores = !isUsual
+        hasBypasses = sabotage?.needsBypass ?? (isUsual && seed.isMultiple(of: 3))
+        hasUnsyncedServer = sabotage.map { $0 == .trustsUnsyncedServer } ?? (isUsual && seed % 6 == 1)
+        hasMishaps = sabotage == nil && isUsual && seed % 4 >= 2
+        losesServers = sabotage.map { $0 == .skipsReset } ?? (isUsual && seed % 5 < 2)
+        hasLeaks = sabotage.map { $0 == .trustsCoveredGTIDs } ?? (isUsual && seed % 6 == 5)
         comparesRows = sabotage.map { $0 == .forgetsFilter || $0 == .ignoresDifferences || $0 == .excludesDiffering } ?? (seed % 9 == 5)
         hasRegions = sabotage.map { $0 == .ignoresRegions || $0 == .forgetsMove } ?? RegionSeeds.contains(seed)
         acceptedLoss = try! GTIDSet(parsing: sabotage == nil && seed % 7 < 2 ? "ffffffff-ffff-ffff-ffff-ffffffffffff:1-3" : "")
@@ -159,26 +164,27 @@ final class FailoverSimulation {
                 RegisteredServer(name: server.name, url: "mysql://k@\(server.name)", sealedPassword: [], serverUUID: "\(server.uuid)"),
                 at: 0)
             server.isReplicating = server.number > 0
-            (lastSign[server.name], server.savesStart) = (0, hasBypasses || hasMishaps)
+            (lastSign[server.name], server.savesStart) = (0, hasBypasses || hasMishaps || hasRestores)
         }
         servers[1].hasFilter = chance(comparesRows ? 30 : 10)
         // A gap needs this and much more, so its mutant always has it.
-        if servers.count == 3, chance(20) || sabotage == .ignoresGaps { servers[2].serverID = servers[0].serverID }
+        if servers.count == 3, isUsual, chance(20) || sabotage == .ignoresGaps { servers[2].serverID = servers[0].serverID }
         // By chance, few runs have a switchover to a server with a backup.
         servers[1].hasBackupLock = sabotage == .ignoresBackups
         if chance(20) { wallSecond = 10_000 }
         // Some clusters still have a member of release 0.8.0, perhaps until some time in the run.
         settings.featureLevel = .oldestWritten
-        if chance(50) || hasLeaks || comparesRows || hasRegions {
+        if chance(50) || hasLeaks || comparesRows || hasRegions || hasRestores {
             settings.raiseFeatureLevel(to: .supported)
         } else if chance(50) {
             later(draw(0...Self.duration)) { $0.settings.raiseFeatureLevel(to: .supported) }
         }
         if chance(80) { choosePolicy() } else { later(draw(0...Self.duration)) { $0.choosePolicy() } }
         if hasUnsyncedServer { relax(servers[0]) }
-        if sabotage.map({ $0 == .holdsHarmless }) ?? seed.isMultiple(of: 4) { flush() }
+        if sabotage.map({ $0 == .holdsHarmless }) ?? (isUsual && seed.isMultiple(of: 4)) { flush() }
         if hasMishaps { beginMishaps() }
         if hasRegions { beginRegions() }
+        if hasRestores { later(draw(1_000_000...6_000_000)) { $0.causeRestoreOrUpgrade() } }
         guard comparesRows else { return }
         later(0) { $0.compareRows() }
         later(draw(1_000_000...20_000_000)) { $0.removeFilter(at: $0.servers[1]) }
@@ -359,7 +365,7 @@ final class FailoverSimulation {
             return
         }
         guard server.executed != executed else { return }
-        server.replicate(from: log, limit: 20)
+        server.replicate(from: log, limit: 20, stopsAtOwnID: hasRestores)
     }
 
     func ask(_ server: SimulatedServer) {
@@ -376,7 +382,9 @@ final class FailoverSimulation {
         let (facts, askedAt, hasTask) = (server.facts, clock, server.lockHolder != nil && sabotage != .ignoresEarlierTasks)
         later(draw(100...30_000)) { simulation in
             var progress = simulation.answers[server.name]?.progress ?? ServerProgress()
-            progress.record(facts, log: LogMoment(required: simulation.executed), at: simulation.clock)
+            let next = facts.channel?.isRefusedDump == true ? simulation.log.first { !facts.executed.contains($0.gtid) } : nil
+            let log = LogMoment(required: simulation.executed, serverIDOfFirst: { [id = next.map { UInt32($0.serverID + 1) }] _ in id })
+            progress.record(facts, log: log, at: simulation.clock)
             simulation.answers[server.name] = ServerMonitor.Response(facts: facts, queriedAt: askedAt, progress: progress, hasTask: hasTask)
             simulation.lastSign[server.name] = simulation.now
         }

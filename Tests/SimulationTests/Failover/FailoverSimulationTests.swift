@@ -26,7 +26,8 @@ import Testing
         var totals = FailoverSimulation.Totals()
         var violations = 0
         var seedsOfRules: [String: [UInt64]] = [:]
-        let seeds = Set(RegionSeeds.adding(to: Self.first..<Self.first + Self.count)).union(Self.first == 1 ? Self.rareSeeds : []).sorted()
+        let added = Self.first == 1 ? Self.rareSeeds + FailoverSimulation.restoreSeeds.prefix(Int(Self.count / 10)) : []
+        let seeds = Set(RegionSeeds.adding(to: Self.first..<Self.first + Self.count)).union(added).sorted()
         for seed in Self.seed.map({ [$0] }) ?? seeds where violations < 10 {
             let simulation = FailoverSimulation(seed: seed)
             let violation = simulation.run()

@@ -57,6 +57,13 @@ final class SimulatedServer {
     var hasTornRelayLog = false
     var hasOldPassword = false
     var lacksSavedSetting = false
+    var lacksPlugin = false
+    var refusesPlugin = false
+    /// Whether a node has ended its dump before a transaction with its own `server_id`.
+    private var isRefusedDump = false
+    /// What it had before it got an older copy, and whether that copy has the saved settings of a primary.
+    private var beforeRestore = GTIDSet()
+    private var isCopyOfPrimary = false
     /// Whether its next reset of the binlog ends after the first statement.
     var failsInReset = false
     /// Whether its one scheduled event is enabled; nil if it has none.
@@ -127,7 +134,9 @@ final class SimulatedServer {
     var resets: Bool { isReachable ? !isRunning : isRejected }
     var refuses: Bool { resets || isReachable && isShuttingDown }
 
-    var canApply: Bool { !isLocked && !hasLockedTable && !hasTornRelayLog && !hasOldPassword && !hasStalledDisk && !waitsForACK }
+    var canApply: Bool {
+        !isRefusedDump && !isLocked && !hasLockedTable && !hasTornRelayLog && !hasOldPassword && !hasStalledDisk && !waitsForACK
+    }
     /// The GTIDs that it has, also those that wait.
     var logged: GTIDSet { executed.union(waiting) }
 
@@ -144,11 +153,13 @@ final class SimulatedServer {
         (facts.waitsForACK, facts.hasSavedSwitch, facts.bypass) = (waitsForACK, hasSavedSwitch && !waitsForACK, mark)
         facts.hasBackupLock = hasBackupLock && isReadOnly
         facts.channels = [channel]
-        if hasFilter { facts.checkRequirements() }
+        if lacksPlugin { facts.variables["version"] = "9.7.4" }
+        if hasFilter || lacksPlugin { facts.checkRequirements() }
         facts.isLocked = isLocked
         if hasStalledDisk, !isReadOnly { facts.slowCommits = [1] }
         if savesStart, startsStopped { facts.variables["skip_replica_start"] = "ON" }
         if lacksSavedSetting { facts.persisted = ["super_read_only": "ON"] }
+        if isCopyOfPrimary { facts.persisted = ["super_read_only": "ON", "skip_replica_start": "ON"] }
         if let hasEnabledEvent, facts.actsAsPrimary {
             var events = ServerEvents()
             if hasEnabledEvent { events.enabled = [Self.event] } else { events.stopped = [Self.event] }
@@ -169,6 +180,10 @@ final class SimulatedServer {
         (channel.isReceiving, channel.isConnected, channel.isApplying) = (!hasOldPassword, !hasOldPassword, !hasTornRelayLog)
         channel.lagSeconds = isLocked || hasLockedTable || waitsForACK ? 2 : hasOldPassword || hasTornRelayLog ? nil : 0
         if hasOldPassword { (channel.receiverErrorCode, channel.receiverError) = (.accessDenied, "Access denied") }
+        if isRefusedDump {
+            (channel.isReceiving, channel.isConnected, channel.lagSeconds) = (false, false, nil)
+            (channel.receiverErrorCode, channel.receiverError) = (ErrorCode(rawValue: 13114), "Got fatal error 1236")
+        }
         if hasTornRelayLog {
             (channel.applierErrorCode, channel.applierError) = (ErrorCode(rawValue: 13121), "Relay log read failure")
             channel.retrieved = GTIDSet()
@@ -265,12 +280,15 @@ final class SimulatedServer {
     }
 
     /// Applies the next transactions of the log, at most `limit`.
-    func replicate(from log: [Transaction], limit: Int) {
+    ///
+    /// - Parameter stopsAtOwnID: whether the source ends the dump before a transaction that the server would skip.
+    func replicate(from log: [Transaction], limit: Int, stopsAtOwnID: Bool = false) {
         let end = items.count + limit
         var isAfterGap = false
         hasPosition = hasEnabledEvent != nil
         for var transaction in log where items.count < end && !executed.contains(transaction.gtid) {
             guard transaction.serverID != serverID else {
+                if stopsAtOwnID { return isRefusedDump = true }
                 if transaction.row != nil { skipped.insert(transaction.gtid) }
                 isAfterGap = true
                 continue
@@ -361,15 +379,15 @@ final class SimulatedServer {
         endWaiting(through: items.count - 1, reports: true)
     }
 
-    /// A person changes `read_only` at a replica.
-    func setWritable(_ isWritable: Bool) { (isTampered, isReadOnly) = (true, !isWritable) }
+    /// A person changes `read_only` at a replica. Nobody opens a restored copy before it has caught up; the manual names that limit.
+    func setWritable(_ isWritable: Bool) { if beforeRestore.isSubset(of: executed) { (isTampered, isReadOnly) = (true, !isWritable) } }
 
     private var waiting: GTIDSet { items.lazy.filter(\.isWaiting).reduce(into: GTIDSet()) { $0.insert($1.transaction.gtid) } }
 
     /// Starts again as a read-only replica. What waited for an ACK is committed then.
     func restart() {
         (isRunning, hasBackupLock, lockHolder, runCount) = (true, false, nil, runCount + 1)
-        (isLocked, hasLockedTable) = (false, false)
+        (isLocked, hasLockedTable, isRefusedDump) = (false, false, false)
         if lacksSavedSetting { startsStopped = false }
         for index in items.indices { items[index].hasClient = false }
         endWaiting(through: items.count - 1, reports: false)
@@ -402,6 +420,13 @@ final class SimulatedServer {
         purged = executed
     }
 
+    /// Gets an older copy of its data, which has the beginning of the log.
+    func restore(_ log: [Transaction], asPrimary: Bool) {
+        beforeRestore.formUnion(executed)
+        clone(log)
+        (startsStopped, isCopyOfPrimary) = (asPrimary, asPrimary)
+    }
+
     // MARK: - Tasks
 
     /// Does what `ServerTask.perform(at:)` does at a real server.
@@ -412,6 +437,8 @@ final class SimulatedServer {
         guard answers else { return failed("\(name) does not answer") }
         switch task {
         case .makeWritable:
+            guard !lacksPlugin else { return failed("it has no plugin") }
+            isCopyOfPrimary = false
             (isReadOnly, waitsForACK, isOffline, isTampered) = (false, sabotage != .opensWithoutACKs, false, false)
             (isBypassing, hasSavedSwitch, startsStopped) = (false, false, true)
         case .makeWritableWithoutSemiSync: bypass()
@@ -420,6 +447,9 @@ final class SimulatedServer {
             if !isReadOnly || !hasSavedSwitch { (waitsForACK, isTampered, isBypassing) = (sabotage != .opensWithoutACKs, false, false) }
         // Only a ``SharedServer`` takes part in recoveries.
         case .killEarlierTask, .markGeneration, .commitFirstTransaction, .saveAbandoned: break
+        case .installPlugin:
+            if lacksPlugin, refusesPlugin { return .init(failure: ServerTaskError(reason: "no file", refusal: ErrorCode(rawValue: 13145))) }
+            lacksPlugin = false
         case .restorePrimary: lacksSavedSetting = false
         case .resetChannel: hasPosition = false
         case .enableEvents: hasEnabledEvent = true
@@ -433,7 +463,7 @@ final class SimulatedServer {
         case .killLockHolders: (hasBackupLock, isLocked, hasLockedTable) = (false, false, false)
         case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true
-        case .receive(let node): (isReplicating, source, hasOldPassword) = (true, node, false)
+        case .receive(let node): (isReplicating, source, hasOldPassword, isRefusedDump) = (true, node, false, false)
         case .goOffline: isOffline = true
         case .findHarmless(let gtids):
             let changing = changes(in: gtids).reduce(into: purged) { $0.insert($1.gtid) }
@@ -474,11 +504,17 @@ final class SimulatedServer {
             (executed, purged) = (executed.union(kept), kept)
         case .replicate(let lost):
             guard lost.isEmpty || !hasResetGTIDs else { return failed("it has the rows already", needsOperator: true) }
-            for transaction in log where lost.contains(transaction.gtid) && !executed.contains(transaction.gtid) {
+            let later = log.drop { !lost.contains($0.gtid) || executed.contains($0.gtid) }
+            guard !later.contains(where: { $0.row != nil && executed.contains($0.gtid) }) else {
+                return failed("it has later transactions", needsOperator: true)
+            }
+            // With a temporary server_id, it applies everything up to the last lost transaction.
+            let end = log.lastIndex { lost.contains($0.gtid) } ?? -1
+            for transaction in log.prefix(end + 1) where !executed.contains(transaction.gtid) {
                 items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
                 execute(transaction)
             }
-            (isReplicating, isOffline, startsStopped) = (true, false, false)
+            (isReplicating, isOffline, startsStopped, isRefusedDump, isCopyOfPrimary) = (true, false, false, false, false)
         }
         return ServerTask.Outcome()
     }

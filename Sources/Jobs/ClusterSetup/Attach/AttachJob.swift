@@ -60,8 +60,11 @@ package struct AttachJob: PlannedJob {
         }
         for warning in attachment.warnings(host: address) { dialogue.warn(warning) }
         if let loss = try await Self.loss(attachment, client) {
-            guard isByHand else { throw loss }
-            dialogue.warn("\(loss)")
+            attachment.borrowsServerID = try await Self.mayBorrowServerID(attachment, session, client)
+            if !attachment.borrowsServerID {
+                guard isByHand else { throw loss }
+                dialogue.warn("\(loss)")
+            }
         }
         self.session = session
         self.client = client
@@ -114,7 +117,7 @@ package struct AttachJob: PlannedJob {
     ///
     /// - Returns: nil if it lacks none of these.
     private static func loss(_ attachment: Attachment, _ client: AdminClient) async throws(ToolError) -> ToolError? {
-        guard !attachment.getsOnlySettings else { return nil }
+        guard !attachment.getsOnlySettings, !attachment.replica.facts.hasBorrowedServerID else { return nil }
         let (facts, own) = (attachment.replica.facts, try attachment.lost())
         let missing = try attachment.executed.subtracting(facts.executed).subtracting(own)
         let skipped = try await missing.skipped(byServerID: facts.serverID) { (gtid) async throws(ToolError) in
@@ -132,6 +135,25 @@ package struct AttachJob: PlannedJob {
             "re-clone it from another replica, for example with kingbus-ctl servers add --clone; or change its server_id before you "
             + "start replication, and run the statements manually"
         return ToolError(.failure, reason, hint: hint)
+    }
+
+    /// Whether a server that would skip transactions gets a ``BorrowedServerID``, which the leader takes back later. A copy from before a
+    /// password rotation needs that, because the leader cannot log in before the server has replicated the rotation.
+    private static func mayBorrowServerID(_ attachment: Attachment, _ session: MySQLSession, _ client: AdminClient) async throws(ToolError)
+        -> Bool
+    {
+        // Nodes of release 0.8.0 would send the server its own transactions even after later ones.
+        guard attachment.registered != nil, try await client.call(API.members).featureLevel >= FeatureLevel.nine.rawValue else {
+            return false
+        }
+        let facts = attachment.replica.facts
+        guard try !attachment.lost().isEmpty else { return true }
+        let reason = try session.read { (connection) throws(ClientError) in try BorrowedServerID.reasonNotToRecover(facts, over: connection)
+        }
+        guard let reason else { return true }
+        throw ToolError(
+            .failure, "the server cannot replicate from the cluster: \(reason)",
+            hint: "restore it again, or re-clone it from another replica")
     }
 
     /// The state of the server and the cluster. If the server has transactions that the cluster lacks, this waits some time for the

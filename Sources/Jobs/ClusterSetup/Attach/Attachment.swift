@@ -14,6 +14,8 @@ struct Attachment {
     var primary: String?
     /// Whether the user that it logs in as needs TLS, except on loopback.
     var userNeedsTLS: Bool = false
+    /// Whether it gets a ``BorrowedServerID``.
+    var borrowsServerID: Bool = false
 
     /// Whether the server is the primary. It gets the settings for replication, and must not replicate now.
     var isPrimary: Bool { registered != nil && registered?.name == primary }
@@ -183,7 +185,8 @@ struct Attachment {
         guard !nodes.isEmpty else { return [] }
         let word = ReplicationWords(of: replica.facts.release).replica
         let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(word)"] : []
-        return stop + channel.statements(user: user, password: password) + (getsOnlySettings ? [] : ["START \(word)"])
+        let borrowing = borrowsServerID ? BorrowedServerID.statements(borrowingAt: replica.facts) : []
+        return stop + borrowing + channel.statements(user: user, password: password) + (getsOnlySettings ? [] : ["START \(word)"])
     }
 
     /// What a person should know before the statements are run.

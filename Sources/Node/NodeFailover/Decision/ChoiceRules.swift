@@ -90,10 +90,10 @@ struct ChoiceRules: RuleList {
     private var examine: Action? { view.settings[name].flatMap(decision.examineErrantTransactions) }
 
     /// The chosen server is a former primary, and has gained an errant transaction or lost a transaction since it was chosen. No other
-    /// candidate is left, so the rules for a rejoin repair it.
+    /// candidate is left, so the rules for a rejoin repair it. The same holds for a replica that turns out to be a restored copy.
     private var rejoin: Action? {
-        guard let server = view.settings[name], server.standing != .member, record.task == nil, let facts,
-            !decision.awaitsComparison(server, facts)
+        guard let server = view.settings[name], record.task == nil, let facts,
+            server.standing != .member || decision.isRestored(server, facts), !decision.awaitsComparison(server, facts)
         else { return nil }
         return ServerRules(decision: decision, server: server, facts: facts).action
     }

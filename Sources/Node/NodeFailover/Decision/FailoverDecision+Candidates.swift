@@ -162,6 +162,7 @@ extension FailoverDecision {
     private func reasonNotToReplicate(_ server: RegisteredServer, _ facts: ObservedServer) -> String? {
         guard server.standing != .held else { return nil }
         guard view[server.name].progress.gap.isEmpty else { return "it has skipped transactions" }
+        if twin(of: server.name) == nil, needsTemporaryServerID(server.name) { return "it is still recovering its own transactions" }
         guard let twin = twin(of: server.name), let uuid = view.settings[twin]?.serverUUID else { return nil }
         let skipped = view.required.subtracting(facts.executed).committed(at: uuid)
         return skipped.isEmpty ? nil : "it has the same server_id as \(twin) and skips that server's transactions"

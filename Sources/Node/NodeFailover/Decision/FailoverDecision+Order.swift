@@ -122,6 +122,8 @@ extension FailoverDecision {
         case .endMove(let reason):
             let name = view.settings.regions.move?.server ?? ""
             return HistoryEvent(.cancelled, "the switchover to \(name) was given up because \(reason)", subject: name)
+        case .standing(.fenced, let name, _, _, _) where view.settings[name]?.standing == .member:
+            return HistoryEvent(.server, "\(name) has an older copy of its data, and gets no clients until it has caught up", subject: name)
         case .standing(.undoing, let name, _, let gtids, _):
             // At this stage, the reason holds the GTIDs that are rolled back. Unregistered replicas may have received them directly.
             let readers = view[name].formerReaders

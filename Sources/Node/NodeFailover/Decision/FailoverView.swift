@@ -20,6 +20,8 @@ extension FailoverDecision {
 
         /// Whether the cluster's feature level allows the ``RowRecord``.
         var storesRows = true
+        /// Whether each node refuses to send a server its own transactions after later ones. Nodes of release 0.8.0 do not.
+        var isOrderChecked: Bool = false
 
         /// See ``Regions/voting(in:)``.
         package var votingRegion: String?

@@ -59,6 +59,9 @@ package struct HealthCheck: Sendable {
         guard !facts.isOffline else { return "it has offline_mode=ON" }
         guard facts.isReadOnly else { return "it is writable" }
         guard facts.executed.committed(at: facts.serverUUID).isSubset(of: log) else { return "it has errant transactions" }
+        guard log.committed(at: facts.serverUUID).subtracting(settings.undone).isSubset(of: facts.executed) else {
+            return "it has lost transactions that it committed itself"
+        }
         guard facts.channel?.isApplying == true else { return "its replication SQL thread is not running" }
         return response.progress.gap.isEmpty ? nil : "it has skipped transactions"
     }

@@ -14,7 +14,7 @@ import NodeBase
 /// 4. `undone`: the primary commits empty transactions with the rolled-back GTIDs, and the server starts to replicate.
 /// 5. `member`: it is a replica.
 ///
-/// If a stage is not safe, the server is `held` until an operator acts.
+/// If a stage is not safe, the server is `held` until an operator acts. A replica that was restored from an older copy begins at `fenced`.
 struct RejoinRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("leave the server of a bypass to its clients", \.leaveBypassed),
@@ -96,9 +96,10 @@ struct RejoinRules: ServerRuleList {
     }
 
     /// The server was replaced because somebody had run RESET BINARY LOGS AND GTIDS there. It would apply transactions a second time.
+    /// A copy from before its registration starts writable, so it only looks as if its GTIDs had vanished while clients could write.
     private var holdAfterReset: Action? {
         let forgotten = record.progress.forgotten
-        guard isBeforeRollback, !facts.actsAsPrimary, !forgotten.isEmpty else { return nil }
+        guard isBeforeRollback, !facts.actsAsPrimary, !forgotten.isEmpty, facts.startsReadOnly else { return nil }
         return holdForReclone("its GTIDs were reset, so gtid_executed no longer reflects its data: \(forgotten.brief)")
     }
 
@@ -167,18 +168,22 @@ struct RejoinRules: ServerRuleList {
         if !lost.isEmpty, let channel = facts.channel, Self.conflicts.contains(channel.applierErrorCode?.rawValue ?? 0) {
             return holdForReclone("it failed to reapply its own earlier transactions, so its GTIDs may have been reset: \(channel.error)")
         }
-        guard !lost.isEmpty, !facts.canRecover(lost) || !lost.isSubset(of: view.required) else { return nil }
+        let canRecover = facts.canRecover(lost, isOrderChecked: view.isOrderChecked) && lost.isSubset(of: view.required)
+        guard !lost.isEmpty, !canRecover else { return nil }
         return holdForReclone("it has lost transactions that it committed itself, and may have later ones: \(lost.brief)")
     }
 
     /// The server has the `server_id` of another server. As a replica, it would skip the transactions of that server, and apply later ones.
-    private var waitForServerID: Action? { decision.twin(of: name) != nil && !facts.isReplicating ? .idle : nil }
+    private var waitForServerID: Action? { decision.twin(of: name) != nil && facts.channel?.isReceiving != true ? .idle : nil }
 
     /// A replica's I/O thread must run. If a node has refused the server for its errant transactions, only its SQL thread runs.
     private var replicate: Action? {
         let isReplica = facts.channel?.isReceiving == true && !facts.isOffline && server.surplus.isSubset(of: facts.executed)
         // A server that was chosen in between replicates already, but would not after its next start.
         let startsStopped = facts.persisted?["skip_replica_start"] == "ON"
-        return isReplica && !startsStopped && lost.isEmpty ? nil : perform(.replicate(recovering: lost))
+        guard !isReplica || startsStopped || !lost.isEmpty || facts.hasBorrowedServerID else { return nil }
+        // The empty transactions that it has injected as the primary carry its server_id, but not its GTIDs.
+        let hasOnlyForeignGTIDs = lost.isEmpty && record.progress.wouldSkipNext
+        return perform(.replicate(recovering: hasOnlyForeignGTIDs ? view.required.subtracting(facts.executed) : lost))
     }
 }

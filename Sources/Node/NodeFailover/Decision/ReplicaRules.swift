@@ -37,12 +37,16 @@ struct ReplicaRules: ServerRuleList {
         Rule("hold a replica with a filter", \.holdForFilter),
         Rule("examine and cover a replica's errant transactions", \.coverErrant),
         Rule("examine a candidate's errant transactions", \.examine),
+        Rule("let a restored replica rejoin") {
+            $0.decision.isRestored($0.server, $0.facts) ? .change(.standing(.fenced, of: $0.name)) : nil
+        },
         Rule("make a replica read-only", \.makeReadOnly),
         Rule("fetch a replica's relay log again", \.refetchRelayLog),
         Rule("move a replica to another node") { $0.decision.moveToAnotherNode($0.server, $0.facts) },
         Rule("renew a replica's password") { $0.decision.renewLogin($0.server, $0.facts) },
         Rule("remove a replica's bypass marker") { $0.decision.removeMark(at: $0.name, $0.facts) },
         Rule("restore a replica's settings", \.restore),
+        Rule("install a replica's semi-sync plugin", \.installPlugin),
     ]
 
     let decision: FailoverDecision
@@ -93,5 +97,14 @@ struct ReplicaRules: ServerRuleList {
     private var restore: Action? {
         guard facts.isReadOnly, !record.justRanOptionalTask else { return nil }
         return !facts.startsReadOnly || facts.waitsForACK ? perform(.restoreReplica) : nil
+    }
+
+    /// An upgrade of MySQL has removed the plugin, without which the replica cannot be promoted. The task restarts the applier, so it waits
+    /// while an operator has stopped that, or a backup runs.
+    private var installPlugin: Action? {
+        let run = facts.startedAt ?? 0
+        guard facts.lacksPlugin, server.priority > 0, record.evidence.runWithoutPlugin != run, !facts.hasLock, let channel = facts.channel
+        else { return nil }
+        return channel.isApplying || channel.hasFailedInitialization ? perform(.installPlugin(inRun: run)) : nil
     }
 }

@@ -1,6 +1,7 @@
 import Common
 import LogFormat
 import MySQLClient
+import MySQLWire
 import NIOCore
 
 /// The part of ``FailoverMemory`` for one server: its running task, the pauses after earlier tasks, and what those tasks have found. Before
@@ -14,6 +15,7 @@ struct ServerMemory: Sendable {
 
     private(set) var task: ServerTask?
     var hasFailed = false
+    private var failedOpenings: Int = 0
     /// When the server was last changed. The response to an earlier poll is outdated.
     var changedAt = NIODeadline.uptimeNanoseconds(0)
     private var isMoveIncomplete = false
@@ -32,6 +34,7 @@ struct ServerMemory: Sendable {
 
     mutating func beginEpoch() {
         hasFailed = false
+        failedOpenings = 0
         goal = nil
     }
 
@@ -66,6 +69,7 @@ struct ServerMemory: Sendable {
         trackIOThread(record, hasTask: response?.hasTask == true)
         record.task = task
         record.hasFailed = hasFailed
+        record.failedOpenings = failedOpenings
         record.isMoveIncomplete = isMoveIncomplete
         triedSources = triedSources.filter { now - $0.value < Self.sourcePause }
         record.triedSources = Set(triedSources.keys)
@@ -113,6 +117,7 @@ struct ServerMemory: Sendable {
         case .replicate where !isFailure: goal = nil
         default: break
         }
+        if task.opensPrimary { failedOpenings = isFailure ? failedOpenings + 1 : 0 }
         if task.isOptional {
             optionalTaskEndedAt = now
         } else if isFailure || task != .killEarlierTask {
@@ -128,6 +133,7 @@ struct ServerMemory: Sendable {
         if case .saveAbandoned(let gtids) = task { return (evidence.savedGTIDs, evidence.saved) = (gtids, outcome.saved) }
         evidence.expendable.formUnion(outcome.expendable)
         if let failure = outcome.failure {
+            if case .installPlugin(let run) = task, failure.refusal != nil { evidence.runWithoutPlugin = run }
             guard failure.needsOperator else { return }
             evidence.reasonToHold = failure.reason
             evidence.holdCause = failure.holdCause

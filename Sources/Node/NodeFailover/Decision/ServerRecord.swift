@@ -42,6 +42,8 @@ package struct ServerRecord: Sendable {
         var isReset = false
         /// The server's start time at the last ``ServerTask/refetchRelayLog(inRun:)`` that has succeeded.
         var refetchedRun: UInt64?
+        /// The server's start time at the last ``ServerTask/installPlugin(inRun:)`` that it has refused.
+        var runWithoutPlugin: UInt64?
         /// The transactions that ``ServerTask/findHarmless(_:)`` has searched for, and the subset that changes no data.
         var inspected: GTIDSet = GTIDSet()
         var harmless: GTIDSet = GTIDSet()
@@ -81,6 +83,8 @@ package struct ServerRecord: Sendable {
     var justRanOptionalTask = false
     /// Whether a task has failed in this epoch while the server was chosen.
     var hasFailed = false
+    /// How often in a row a task that ``ServerTask/opensPrimary`` has failed in this epoch.
+    var failedOpenings: Int = 0
     /// Whether a change of its replication source has failed or was interrupted. Kingbus may have left its I/O thread stopped.
     var isMoveIncomplete = false
     /// The nodes at which this leader has pointed it in the last minute.

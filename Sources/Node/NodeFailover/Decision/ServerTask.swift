@@ -21,6 +21,8 @@ enum ServerTask: Hashable, Sendable {
     case resetChannel
     /// Make a replica start read-only, and not wait for ACKs.
     case restoreReplica
+    /// Install the semi-sync plugin. The start time keeps a replica from trying again in the same run if it cannot install it.
+    case installPlugin(inRun: UInt64)
     /// Stop all writes, within seconds.
     case makeReadOnly
     /// Kill the sessions whose locks keep the server from becoming the primary.
@@ -52,7 +54,7 @@ enum ServerTask: Hashable, Sendable {
     case rollBack(GTIDSet)
     /// Commit an empty transaction under each of these GTIDs, which another server has. If there are many, it commits some of them.
     case cover(GTIDSet, of: String)
-    /// Make a server replicate from the cluster again. It first recovers these transactions, which it committed itself and has lost.
+    /// Make a server replicate from the cluster again. It first recovers these transactions, which it has lost, and would skip.
     /// Clients may connect as soon as it has ``ServerTarget/required``.
     case replicate(recovering: GTIDSet)
     /// Delete the binlog, and commit empty transactions for the rolled-back GTIDs. See ``BinlogReset``.
@@ -93,6 +95,9 @@ extension ServerTask {
     /// Whether the task only restores settings that somebody has changed.
     var isRestoring: Bool { [.restoreSemiSync, .restorePrimary, .restoreReplica].contains(self) }
 
+    /// Whether a primary that has started read-only cannot be used before this task has succeeded.
+    var opensPrimary: Bool { if case .installPlugin = self { true } else { self == .stopReplication || self == .makeWritable } }
+
     /// Whether the task may have no effect, so that other tasks must get their turn before it is repeated.
     var isOptional: Bool {
         if case .refetchRelayLog = self { return true }
@@ -108,6 +113,7 @@ extension ServerTask {
         case .makeWritable, .makeWritableWithoutSemiSync: "open"
         case .removeMark: "remove mark"
         case .restoreSemiSync, .restorePrimary, .restoreReplica: "restore"
+        case .installPlugin: "install plugin"
         case .makeReadOnly: "make read-only"
         case .receive: "receive"
         case .renewLogin: "renew login"
@@ -141,6 +147,7 @@ extension ServerTask {
         case .removeMark: "remove the bypass marker"
         case .restoreSemiSync: "restore its semi-sync settings"
         case .restorePrimary, .restoreReplica: "persist its startup settings"
+        case .installPlugin: "install the semi-sync plugin"
         case .makeReadOnly: "become read-only"
         case .receive: "receive transactions"
         case .renewLogin: "switch to the current replication password"
@@ -204,6 +211,7 @@ extension ServerTask {
         case .restorePrimary: try session.restorePrimary()
         case .resetChannel: try session.run("RESET REPLICA")
         case .restoreReplica: try session.restoreReplica()
+        case .installPlugin: try session.installSemiSyncPlugin()
         case .makeReadOnly: try session.makeReadOnly()
         case .killLockHolders: try session.killLockHolders()
         case .goOffline: try session.run("SET GLOBAL offline_mode = ON")

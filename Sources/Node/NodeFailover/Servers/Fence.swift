@@ -86,7 +86,7 @@ struct Fence {
             if try isReadOnly() {
                 let name = try session.semiSyncNames()(Requirement.semiSyncSwitch)
                 try session.disconnectClients(besides: ownIDs, unconfirmed: &unconfirmed)
-                try session.run("SET GLOBAL \(name) = OFF")
+                if try session.waitsForACK() != nil { try session.run("SET GLOBAL \(name) = OFF") }
                 return
             }
             let sessions = try session.run("SHOW PROCESSLIST")
@@ -176,7 +176,8 @@ extension ServerSession {
         // MySQL aborts within a second if a session that waits for a full disk is killed, as offline mode does. So the unconfirmed
         // transactions must be collected at once.
         try disconnectClients(besides: own, unconfirmed: &unconfirmed)
-        try run("SET \(Self.semiSyncAssignments(try semiSyncNames()))")
+        // A server that was restored from an older copy may lack the plugin.
+        if try waitsForACK() != nil { try run("SET \(Self.semiSyncAssignments(try semiSyncNames()))") }
     }
 
     /// Kills all client sessions. A transaction that was in progress before the kill, and is still not committed after it, cannot have been

@@ -66,18 +66,30 @@ extension ObservedServer {
         return startsReadOnly && persisted["skip_replica_start"] == "ON" && persisted[name(of: Requirement.semiSyncSwitch)] == "OFF"
     }
 
-    /// Temporary values of `server_id` for a server that replicates its own lost transactions, which MySQL would otherwise ignore. Hardly
-    /// any server has one of these numbers permanently.
-    static let borrowedServerIDs: ClosedRange<UInt32> = 0xffff_0000...0xffff_ffff
+    /// Whether the server lacks the semi-sync plugin.
+    var lacksPlugin: Bool { hasObstacle(among: ["plugin_load_add"]) }
 
-    /// Whether the server can replicate the transactions that it has lost in a crash. It cannot if it has later transactions, its own or
-    /// replicated ones, because the lost ones would overwrite newer rows.
-    func canRecover(_ lost: GTIDSet) -> Bool {
-        // A server that started its replication by itself may have applied later transactions of any source.
-        guard self["skip_replica_start"] == "ON" else { return false }
+    /// Whether no commit could reach the cluster, because the server writes no binlog, or one without GTIDs.
+    var lacksUsableBinlog: Bool { hasObstacle(among: ["log_bin", "gtid_mode"]) }
+
+    /// Whether the server rejects writes even without `read_only`.
+    var rejectsWrites: Bool { hasObstacle(among: ["innodb_force_recovery", "innodb_read_only", "transaction_read_only"]) }
+
+    private func hasObstacle(among requirements: Set<String>) -> Bool { obstacles.contains { requirements.contains($0.requirement) } }
+
+    /// Whether the server can replicate the transactions that it has lost in a crash or a restore. It cannot if it has later transactions,
+    /// its own or replicated ones, because the lost ones would overwrite newer rows.
+    ///
+    /// - Parameter isOrderChecked: see ``FailoverDecision/View/isOrderChecked``.
+    func canRecover(_ lost: GTIDSet, isOrderChecked: Bool) -> Bool {
         // `holes` are the lost GTIDs below a GTID that the server has. A borrowed server_id shows that the recovery has begun. Such gaps
         // are then no obstacle, because parallel appliers leave them.
-        return Self.borrowedServerIDs.contains(serverID) || !isReplicating && lost.holes(in: executed).isEmpty
+        let hasBegun = BorrowedServerID.range.contains(serverID)
+        guard hasBegun || lost.holes(in: executed).isEmpty else { return false }
+        // A server without any GTID was probably reset, and still has its rows.
+        if isOrderChecked, !executed.isEmpty { return true }
+        // A server that started its replication by itself may have applied later transactions of any source.
+        return self["skip_replica_start"] == "ON" && (hasBegun || !isReplicating)
     }
 }
 

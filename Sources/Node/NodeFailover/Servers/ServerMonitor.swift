@@ -127,6 +127,9 @@ package final class ServerMonitor: Sendable {
 
     func pollNow(_ name: String) { pollers[name]?.pollNow() }
 
+    /// Reads a server's complete state over a new connection, and then polls it.
+    func logInNow(_ name: String) { pollers[name]?.logInNow() }
+
     /// Stops all polling, without waiting for the threads.
     func stop() {
         state.withLock { $0.isStopped = true }

@@ -170,6 +170,13 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         }
     }
 
+    func logInNow() {
+        monitor.locked {
+            shared.isLoginRequested = true
+            monitor.changed()
+        }
+    }
+
     func setFastPolling(_ isPollingFast: Bool) {
         monitor.locked { shared.isPollingFast = isPollingFast }
         if isPollingFast { pollNow() }

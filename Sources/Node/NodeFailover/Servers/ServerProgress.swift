@@ -18,6 +18,8 @@ package struct ServerProgress: Hashable, Sendable {
     package private(set) var stalledSeconds: UInt64 = 0
     /// Transactions that the server has skipped, although it has applied later ones. Applying them now would overwrite newer rows.
     private(set) var gap = GTIDSet()
+    /// Whether a node has ended the server's dump, and the next transaction carries the server's own `server_id`.
+    private(set) var wouldSkipNext: Bool = false
     /// Transactions of the log whose GTIDs the server has lost while clients could write to it, as by RESET BINARY LOGS AND GTIDS. It may
     /// still have their rows, and assign the GTIDs again. They leave this set when a clone or an operator adds them to `gtid_purged`.
     package private(set) var forgotten: GTIDSet = GTIDSet()
@@ -81,7 +83,9 @@ package struct ServerProgress: Hashable, Sendable {
         lastUUID = facts.serverUUID
         lastExecuted = facts.executed
         syncs.record(facts, at: now)
-        let missing = log.required.subtracting(facts.executed).count
+        let lacking = log.required.subtracting(facts.executed)
+        wouldSkipNext = facts.channel?.isRefusedDump == true && !lacking.isEmpty && log.serverIDOfFirst(lacking) == facts.serverID
+        let missing = lacking.count
         let count = log.required.count
         catchUp.record(missing: missing, of: count, bytes: log.eventBytes, at: now)
         if facts.isReplicating, log.isCurrent { usualRate.record(missing: missing, of: count, at: now) } else { usualRate.interrupt() }

@@ -93,11 +93,8 @@ extension ServerSession {
             }
             try skip(gaps)
         }
-        if !channel.isReceiving, channel.receiverErrorCode == Self.refusedBySource { try run("START REPLICA IO_THREAD") }
+        if channel.isRefusedDump { try run("START REPLICA IO_THREAD") }
     }
-
-    /// ER_SERVER_SOURCE_FATAL_ERROR_READING_BINLOG: the source has sent error 1236.
-    private static let refusedBySource = ErrorCode(rawValue: 13114)
 
     /// Deletes the relay log, and starts replication. The server fetches again all transactions that it has not applied.
     func refetchRelayLog() throws(ServerTaskError) {

@@ -7,9 +7,8 @@ import MySQLWire
 /// The leader uses it on a worker thread: every call blocks, and every statement has a timeout. A session that changes the server first
 /// acquires the ``TaskLock``, so that a former leader's delayed statements cannot interfere.
 struct ServerSession {
-    /// How long one task injects empty transactions, waits for a replica to catch up, or waits for it to recover lost transactions. The
-    /// server's next task continues the work.
-    private static let timeout = (empties: Duration.seconds(2), replicaSeconds: 0.3, lostSeconds: 3.0)
+    /// How long one task injects empty transactions, or waits for a replica to catch up. The server's next task continues the work.
+    private static let timeout = (empties: Duration.seconds(2), replicaSeconds: 0.3)
 
     /// How long a task retries its login while the server is at `max_connections`, and how long it tries to get the ``TaskLock``.
     private static let maxWait = Duration.seconds(3)
@@ -368,7 +367,7 @@ struct ServerSession {
         // Until it has caught up, clients would read old data from it.
         try run("SET GLOBAL offline_mode = ON")
         try removeRollbackProgress()
-        if !lost.isEmpty { try recoverLostTransactions(lost) }
+        try recoverOwnTransactions(lost, until: required)
         try run("RESET PERSIST IF EXISTS skip_replica_start")
         // Start only if necessary. If an operator is correcting the password, a needless START REPLICA would wait for the operator's STOP
         // REPLICA, and then run before the statement with the new password.
@@ -384,7 +383,7 @@ struct ServerSession {
 
     /// Starts replication, and discards a damaged relay log. A former primary may have lost its relay log in a power failure, or by
     /// stopping during RESET REPLICA. Discarding it is safe, because the server had applied all of it before its promotion.
-    private func startReplication() throws(ServerTaskError) {
+    func startReplication() throws(ServerTaskError) {
         if try defaultChannel().hasTornRelayLog { return try refetchRelayLog() }
         let refusal: ErrorPacket?
         do { refusal = try session.refusal(of: "START REPLICA") } catch { throw ServerTaskError(error) }
@@ -393,24 +392,8 @@ struct ServerSession {
         try run("START REPLICA")
     }
 
-    /// Replicates the server's own transactions back from the cluster after it has lost them in a crash. MySQL ignores events with its own
-    /// `server_id`, so the server gets a temporary one. If the node dies meanwhile, that id stays until a restart, which does no harm.
-    private func recoverLostTransactions(_ lost: GTIDSet) throws(ServerTaskError) {
-        let serverID = try value(of: "SELECT @@GLOBAL.server_id") ?? ""
-        try run("STOP REPLICA")
-        try run("SET GLOBAL server_id = \(UInt32.random(in: ObservedServer.borrowedServerIDs))")
-        var failure: ServerTaskError?
-        do throws(ServerTaskError) {
-            try startReplication()
-            try wait(for: lost, seconds: Self.timeout.lostSeconds, "it is still recovering its lost transactions")
-        } catch { failure = error }
-        try run("STOP REPLICA")
-        try run("SET GLOBAL server_id = \(serverID)")
-        if let failure { throw failure }
-    }
-
     /// Waits until the server has applied these transactions. It throws `reason` if the time is over although replication works.
-    private func wait(for wanted: GTIDSet, seconds: Double, _ reason: String) throws(ServerTaskError) {
+    func wait(for wanted: GTIDSet, seconds: Double, _ reason: String) throws(ServerTaskError) {
         do throws(ToolError) { if try session.wait(for: wanted, seconds: seconds) { return } } catch { throw ServerTaskError(error) }
         let error = try defaultChannel().error
         throw ServerTaskError(reason: error.isEmpty ? reason : "its replication failed: \(error)")

@@ -27,6 +27,8 @@ struct ServerTarget: Sendable {
     var generation = Generation.first
     /// Whether the server's replication receiver was running when the task was decided.
     var isReceiving = false
+    /// Whether the server's last replication source was not a node when the task was decided.
+    var hasOtherSource: Bool = false
     /// The idle connections that the ``Fence`` uses if it cannot log in.
     var reserve: ConnectionReserve?
     /// Whether a session that changes the server takes a connection of the ``reserve``. Across the distance between two regions, a login

@@ -10,6 +10,7 @@ final class EventSelection {
     private let cursor: LogCursor
 
     private var bounds: DumpBounds?
+    private var ownTransactions: OwnTransactionGuard?
     /// Whether the cursor stands where the bounds end the dump. It must not move any further.
     private(set) var isAtEnd = false
     /// The place that the reader asked for; nil once it was reached, and if there is none.
@@ -25,11 +26,12 @@ final class EventSelection {
     /// The last transaction that was selected.
     private(set) var lastGTID: GTID?
 
-    init(_ request: ReplicaRequest, awaiting start: BinlogFiles.Place?, at cursor: LogCursor) {
+    init(_ request: ReplicaRequest, awaiting start: BinlogFiles.Place?, at cursor: LogCursor, servers: FailoverSettings) {
         self.request = request
         self.cursor = cursor
         awaitedStart = start
         bounds = request.bounds
+        ownTransactions = OwnTransactionGuard(request, servers)
     }
 
     /// Whether the reader gets all events up to the next one that begins a transaction or a file, and has missed none before them.
@@ -68,7 +70,8 @@ final class EventSelection {
     /// Whether the reader gets the event at the cursor. Call this once for each event: it also passes GTIDs and formats to the cursor.
     ///
     /// - Parameter hasBegun: whether the reader has been sent a file's name and a format.
-    /// - Throws: ``DumpFailure`` as ``hasReachedStart(eventBytes:)``, and the error of an event that cannot be read.
+    /// - Throws: ``DumpFailure`` as ``hasReachedStart(eventBytes:)`` and ``OwnTransactionGuard``, and the error of an event that cannot
+    ///   be read.
     func isWanted(_ header: EventHeader, _ event: RawSpan, hasBegun: Bool) throws -> Bool {
         switch header.type {
         case .gtid, .gtidTagged:
@@ -94,6 +97,7 @@ final class EventSelection {
                 hasSkipped = true
                 return false
             }
+            try ownTransactions?.check(gtid, writer: header.serverID, walked: cursor.walked)
             lastGTID = gtid
             sentTransactions += 1
             return true

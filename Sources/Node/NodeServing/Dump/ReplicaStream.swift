@@ -66,8 +66,9 @@ final class ReplicaStream {
     init(_ request: ReplicaRequest, at start: ReplicaStart, committed: CommittedLog, checkpoints: DumpCheckpoints) {
         self.request = request
         cursor = LogCursor(at: start, committed: committed, checkpoints: checkpoints)
-        selection = EventSelection(request, awaiting: start.awaited, at: cursor)
-        writer = BinlogDumpWriter(request, serverID: committed.snapshot.state.serverID, cursor: cursor, selection: selection)
+        let state = committed.snapshot.state
+        selection = EventSelection(request, awaiting: start.awaited, at: cursor, servers: state.settings.failover)
+        writer = BinlogDumpWriter(request, serverID: state.serverID, cursor: cursor, selection: selection)
     }
 
     /// Whether the reader asked for a place that this node had not applied, and still waits for the events there.

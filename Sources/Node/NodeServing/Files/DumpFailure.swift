@@ -52,6 +52,20 @@ struct DumpFailure: Error, CustomStringConvertible {
                 + "transactions could overwrite newer data. See kingbus-ctl status.")
     }
 
+    /// A registered server would skip its next transaction. See ``OwnTransactionGuard``.
+    static func ownServerID(_ serverID: UInt32, of gtid: GTID) -> DumpFailure {
+        fatal(
+            "The replica would skip the transaction \(gtid), which carries its own server_id \(serverID). If it was restored from an "
+                + "older copy, Kingbus lets it catch up automatically, except during maintenance. See kingbus-ctl status.")
+    }
+
+    /// A registered server lacks a transaction that it committed itself, and has later ones.
+    static func skipped(_ gtid: GTID, later: GTIDSet) -> DumpFailure {
+        fatal(
+            "The replica is missing its own transaction \(gtid), but has later ones: \(later.text(upTo: maxSummaryBytes)). "
+                + "Applying it now could overwrite newer data.")
+    }
+
     /// The reader has transactions that only the cluster from before a recovery had.
     static func abandoned(_ gtids: GTIDSet) -> DumpFailure {
         fatal(

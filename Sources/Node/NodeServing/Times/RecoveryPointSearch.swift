@@ -105,13 +105,16 @@ package struct RecoveryPointSearch: Sendable {
     /// are purged, it is the time of the log's first transaction.
     ///
     /// - Throws: ``LogError`` if a segment cannot be read or is damaged; ``Interruption``.
-    package func time(ofFirstOf gtids: GTIDSet) throws -> UInt64? {
+    package func time(ofFirstOf gtids: GTIDSet) throws -> UInt64? { try firstTransaction(of: gtids)?.time }
+
+    /// The transaction whose time ``time(ofFirstOf:)`` returns.
+    package func firstTransaction(of gtids: GTIDSet) throws -> FoundTransaction? {
         let first = segments.lastIndex { $0.executedBefore.whole.intersection(gtids).isEmpty }
         for segment in segments.dropFirst(first ?? 0) {
             let indexed = try open(segment)
             for (number, mark) in indexed.index.marks.enumerated() where first == nil || !mark.gtids.intersection(gtids).isEmpty {
                 let point = try recoveryPoint(in: indexed, mark: number) { first == nil || gtids.contains($0.gtid) }
-                if let time = point?.transaction?.time { return time }
+                if let transaction = point?.transaction { return transaction }
             }
         }
         return nil

@@ -62,6 +62,12 @@ package struct ReplicationChannel: Hashable, Sendable {
     /// Whether the source refuses its password, or its connection without TLS. Trying again does not help then.
     package var isRefused: Bool { receiverErrorCode == .accessDenied || receiverErrorCode == .secureTransportRequired }
 
+    /// Whether the receiver has stopped because the source has sent error 1236: ER_SERVER_SOURCE_FATAL_ERROR_READING_BINLOG.
+    package var isRefusedDump: Bool { !isReceiving && receiverErrorCode?.rawValue == 13114 }
+
+    /// Whether the applier has stopped at a statement of `init_replica`: ER_SERVER_REPLICA_INIT_QUERY_FAILED.
+    package var hasFailedInitialization: Bool { !isApplying && applierErrorCode?.rawValue == 13145 }
+
     /// Whether the receiver has stopped because it has lost its source. With `SOURCE_CONNECTION_AUTO_FAILOVER = 0`, it tries no other one.
     package var hasGivenUp: Bool { !isReceiving && receiverErrorCode.map { Self.networkErrors.contains($0.rawValue) } == true }
 
