@@ -57,6 +57,7 @@ extension FailoverDecision.View {
         votingRegion = seen.votingRegion
         storesRows = seen.settings.featureLevel >= .nine
         storesLogins = seen.settings.featureLevel >= .nine
+        isOrderChecked = seen.settings.featureLevel >= .nine
         address = seen.address
         now = seen.now
         isReadingBinlog = seen.dump.isReading

@@ -22,6 +22,8 @@ extension FailoverDecision {
         var storesRows = true
         /// Whether it allows ``FailoverSettings/usersSeen``.
         var storesLogins = true
+        /// Whether each node refuses to send a server its own transactions after later ones. Nodes of release 0.8.0 do not.
+        var isOrderChecked: Bool = false
 
         /// See ``Regions/voting(in:)``.
         package var votingRegion: String?
