@@ -153,7 +153,7 @@ package struct AttachJob: PlannedJob {
         guard let reason else { return true }
         throw ToolError(
             .failure, "the server cannot replicate from the cluster: \(reason)",
-            hint: "restore it again, or re-clone it from another replica")
+            hint: "restore it again, or re-clone it from a server of the same release")
     }
 
     /// The state of the server and the cluster. If the server has transactions that the cluster lacks, this waits some time for the
