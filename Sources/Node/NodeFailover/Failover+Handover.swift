@@ -51,7 +51,7 @@ extension Failover {
                 return nil
             } catch {
                 guard let login, let now = try? session.inventory() else { throw error }
-                try session.runTogether(["STOP REPLICA"] + login.statements(at: now.replica) + ["START REPLICA"])
+                try session.runTogether([DefaultChannel.stop] + login.statements(at: now.replica) + [DefaultChannel.start])
                 try session.tryToVerifyNodes(with: login.caFile)
                 return "\(error.reason); it was reverted to replicating from the Kingbus nodes"
             }

@@ -122,6 +122,7 @@ final class StepWriter: Sendable {
         case .choose(let name): logger.notice("\(name) was chosen for promotion", metadata: metadata)
         case .promote(let name): logger.notice("\(name) is the primary", metadata: metadata)
         case .events(let events): logger.info("recorded \(events.names.count) scheduled events for the next primary", metadata: metadata)
+        case .imports(let channels): logger.info("recorded \(channels.count) named replication channels", metadata: metadata)
         case .bypasses(let bypasses):
             logger.warning("a bypass has \(bypasses.allSatisfy { $0.step == .ended } ? "ended" : "started")", metadata: metadata)
         case .durability(let name, _, .suspect): logger.error("\(name) is suspect: \(Durability.suspicion)", metadata: metadata)
@@ -155,6 +156,7 @@ extension FailoverDecision.Change {
         case .endMaintenance, .resumeMaintenance: "maintenance"
         case .unbar: "trusted"
         case .events: "events"
+        case .imports: "imports"
         case .durability: "durability"
         case .filtered, .discardComparison: "rows"
         case .bypasses: "bypass"

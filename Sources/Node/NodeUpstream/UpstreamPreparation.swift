@@ -109,6 +109,8 @@ package struct UpstreamPreparation {
     private var hasRowLimit = false
     /// The server's number of connections if this connection has the extra slot that MySQL reserves for administrators; otherwise nil.
     private var connectionsIfReserved: UInt64?
+    /// The statements that remove the server's channel to this cluster, if it has other channels, too.
+    private var loopRemoval: [String]?
     /// Only a ``Purpose/standby`` queries the grants and the roles.
     private var grants: Grants?
     private var roles = AccountRoles.absent
@@ -321,7 +323,9 @@ package struct UpstreamPreparation {
     private mutating func receiveSources(_ result: ResultSet?) {
         guard let result else { return }
         var sources: [String: Bool] = [:]
-        for channel in ReplicationChannel.all(in: result) where channel.isReceiving {
+        let channels = ReplicationChannel.all(in: result)
+        if channels.count > 1 { loopRemoval = channels.first { $0.sourceUUID == ours.serverUUID.description }?.removal }
+        for channel in channels where channel.isReceiving {
             sources[channel.sourceUUID] = sources[channel.sourceUUID] == true || channel.isConnected
         }
         facts.sources = sources
@@ -365,9 +369,10 @@ package struct UpstreamPreparation {
         // example if it was copied with its auto.cnf.
         let follows = facts.sources.map { $0[ours.serverUUID.description] != nil } ?? ours.followers.contains(facts.serverUUID)
         guard !follows else {
+            let removal = loopRemoval ?? ["STOP REPLICA", "RESET REPLICA ALL"]
             throw .blocked(
                 .upstreamFollows, "the upstream replicates from this cluster, so reading from it would create a replication loop",
-                hint: "If it is now the primary, run on it: STOP REPLICA; RESET REPLICA ALL. Otherwise leave it as it is.")
+                hint: "If it is now the primary, run on it: \(removal.joined(separator: "; ")). Otherwise leave it as it is.")
         }
         try compareSets(executed)
     }

@@ -68,6 +68,7 @@ struct HistoryTests {
             { $0.failover.begin(Maintenance(server: "db2", since: 1, until: 2, reason: "r", author: "a", epoch: 3)) },
             { $0.failover.servers[0].zone = "east" },
             { $0.failover.scheduledEvents = ScheduledEvents([.init(database: "shop", name: "purge")], epoch: 1) },
+            { $0.failover.importChannels = [ImportChannel(server: "db1", name: "outside", source: "rds:3306", isInterrupted: true)] },
             { _ = $0.closePrimary(of: 1, because: .stuck, at: 1) },
             { _ = $0.adoptPrimary("db2", of: 1, at: 1) },
             { $0.addEvent(HistoryEvent(.init(rawValue: "of a later release"), "m")) },

@@ -107,7 +107,7 @@ extension IntegrationTests {
             }
             try await requests.expect("other_source", "it replicates from 127.0.0.1:\(first)", at: foreign.port)
             try await foreign.replicate(fromPort: first, as: account, channel: "reports", starts: false)
-            try await requests.expect("other_channel", "it also replicates on the channel 'reports'", at: foreign.port)
+            try await requests.expect("other_channel", "it also has the stopped channel 'reports'", at: foreign.port)
 
             // Changes
             try await requests.expect("is_primary", "'db1' is the primary", "DELETE", "/v1/servers/db1")

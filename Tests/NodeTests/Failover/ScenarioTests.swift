@@ -63,7 +63,7 @@ private struct Scenario {
             guard let server = settings.failover[last] else { return false }
             let shown = settings.failover.rows[server.serverUUID].findings
             return (try? settings.acceptRows(of: server, shown: shown, hasFilter: FailoverDecision(view).mayHaveFilter(last))) != nil
-        case "level": view.storesRows = last != "8"
+        case "level": (view.storesRows, view.storesImports) = (last != "8", last != "8")
         case _ where words[0] == "switchover": view.switchoverAge = Double(words[2])
         case "operator removes": return settings.unregister(last)
         case "proxies are": view.waitsForProxies = last != "drained"
@@ -95,6 +95,10 @@ private struct Scenario {
             settings.register(server, at: 1)
         case "has a filter", "has no filter":
             facts.channels[0].filters = predicate == "has a filter" ? ["replicate_ignore_db": "shop"] : [:]
+            facts.checkRequirements()
+        case "imports", "has a stopped channel", "has a disabled channel", "has no named channel":
+            let channel = ServerSamples.namedChannel(isRunning: predicate == "imports", isDisabled: predicate.contains("disabled"))
+            facts.channels = [facts.channels[0]] + (predicate == "has no named channel" ? [] : [channel])
             facts.checkRequirements()
         case "has restarted":
             (facts.isReadOnly, facts.waitsForACK, facts.isOffline, facts.channels) = (true, false, false, [ReplicationChannel()])

@@ -42,6 +42,14 @@ enum ServerSamples {
         return facts
     }
 
+    /// The channel `outside`.
+    static func namedChannel(isRunning: Bool = false, isDisabled: Bool = false) -> ReplicationChannel {
+        var channel = ReplicationChannel(name: "outside")
+        (channel.source, channel.isReceiving, channel.isApplying) = (HostPort(host: "rds", port: 3306), isRunning, isRunning)
+        if isDisabled { channel.networkNamespace = "kingbus_disabled" }
+        return channel
+    }
+
     /// The steps after which db2 is the primary, and db1 was left.
     static func replace(_ settings: inout ClusterSettings) {
         _ = settings.closePrimary(of: 1, because: .request, at: 1)

@@ -20,7 +20,13 @@ import Testing
         ClusterRules.names, StepRules.names, BypassRules.names, BypassedPrimaryRules.names, PrimaryRules.names, SwitchoverRules.names,
         ChoiceRules.names, PromotionRules.names, CatchUpRules.names, ServerRules.names, ReplicaRules.names, RejoinRules.names,
         CoverRules.names,
-    ].flatMap(\.self)
+    ].flatMap(\.self).filter { !channelRules.contains($0) }
+
+    /// The simulated servers have no named channels. Scenarios/channels.txt of the node's tests reaches these rules.
+    private static let channelRules: Set<String> = [
+        "track the named channels", "start the primary's named channels again", "stop the old primary's named channels",
+        "disable a former primary's named channels",
+    ]
 
     @Test func `no commit that a client was told about is lost when the primary changes`() {
         var totals = FailoverSimulation.Totals()

@@ -420,6 +420,8 @@ final class SimulatedServer {
             if !isReadOnly || !hasSavedSwitch { (waitsForACK, isTampered, isBypassing) = (sabotage != .opensWithoutACKs, false, false) }
         // Only a ``SharedServer`` takes part in recoveries.
         case .killEarlierTask, .markGeneration, .commitFirstTransaction, .saveAbandoned: break
+        // The simulated servers have no named channels.
+        case .stopImports, .disableImports, .startImports: break
         case .restorePrimary: lacksSavedSetting = false
         case .resetChannel: hasPosition = false
         case .enableEvents: hasEnabledEvent = true

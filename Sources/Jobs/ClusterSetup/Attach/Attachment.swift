@@ -64,7 +64,8 @@ struct Attachment {
                 "\(other) has the same server_id \(replica.facts.serverID), and a replica silently skips events with its own server_id",
                 replica.facts.newServerID.hint(at: "the server that you are attaching"))
         }
-        if let channel = replica.facts.channels.first(where: { !$0.name.isEmpty })?.name {
+        // A registered server may need new settings to rejoin, and an alert reports its named channels.
+        if registered == nil, let channel = replica.facts.namedChannels.first?.name {
             let word = ReplicationWords(of: replica.facts.release).replica
             throw refuse(
                 "it has the replication channel '\(channel)', and only the default channel can be attached",
@@ -155,7 +156,8 @@ struct Attachment {
     /// The statement that lets the replica continue as before if one of ``statements(user:password:)`` fails; nil if nothing ran.
     var resumption: String? {
         guard !isPrimary, !replica.runningThreads.isEmpty else { return nil }
-        return "START \(ReplicationWords(of: replica.facts.release).replica) \(replica.runningThreads.joined(separator: ", "))"
+        let word = ReplicationWords(of: replica.facts.release).replica
+        return replica.facts.onDefaultChannel("START \(word) \(replica.runningThreads.joined(separator: ", "))")
     }
 
     var nodes: [HostPort] { status.mysqlPorts }
@@ -172,7 +174,7 @@ struct Attachment {
     private var channel: NodeChannel { NodeChannel(of: replica, nodes: nodes, tls: tls) }
 
     /// The statement that switches TLS on.
-    private var tlsStatement: String { ReplicationWords(of: replica.facts.release).changeSource(["SSL=1"]) }
+    private var tlsStatement: String { replica.facts.onDefaultChannel(ReplicationWords(of: replica.facts.release).changeSource(["SSL=1"])) }
 
     /// The statements that attach it, without semicolons.
     ///
@@ -182,8 +184,9 @@ struct Attachment {
     func statements(user: String, password: String?) -> [String] {
         guard !nodes.isEmpty else { return [] }
         let word = ReplicationWords(of: replica.facts.release).replica
-        let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(word)"] : []
-        return stop + channel.statements(user: user, password: password) + (getsOnlySettings ? [] : ["START \(word)"])
+        let stop = replica.facts.channel != nil && !isPrimary ? [replica.facts.onDefaultChannel("STOP \(word)")] : []
+        return stop + channel.statements(user: user, password: password)
+            + (getsOnlySettings ? [] : [replica.facts.onDefaultChannel("START \(word)")])
     }
 
     /// What a person should know before the statements are run.

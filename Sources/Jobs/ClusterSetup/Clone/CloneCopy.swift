@@ -238,7 +238,7 @@ package struct CloneCopy {
         statements += recipient.plugins.filter { !now.plugins.contains($0) }.map(\.installation)
         if facts.isSuperReadOnly { statements.append("SET GLOBAL super_read_only = ON") }
         if facts["transaction_read_only"] != "ON" || facts.hasUnfinishedCopy { statements.append("SET GLOBAL transaction_read_only = OFF") }
-        if facts.isReplicating { statements.append("START REPLICA") }
+        if facts.isReplicating { statements.append(facts.onDefaultChannel("START REPLICA")) }
         for statement in statements { _ = try? session.query(statement) }
         return ToolError(
             .failure, "the clone failed, and the server still has its data: \(reason)", hint: hint, apiCode: .notCopied)

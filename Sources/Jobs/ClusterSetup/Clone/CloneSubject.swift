@@ -107,7 +107,7 @@ struct CloneSubject {
             return "\(Wording.count(UInt64(readers.count), "replica is", "replicas are")) replicating from it"
         }
         if let channel = facts.channels.first(where: {
-            !$0.name.isEmpty || !isRegistered && !$0.sourceUUID.isEmpty && !own.contains($0.sourceUUID)
+            $0.isImporting || !isRegistered && (!$0.name.isEmpty || !$0.sourceUUID.isEmpty && !own.contains($0.sourceUUID))
         }) {
             return "its replication source \(channel.source) is not a server of this cluster"
         }

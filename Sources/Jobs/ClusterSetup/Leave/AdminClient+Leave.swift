@@ -29,7 +29,7 @@ extension AdminClient {
         let reset = ["super_read_only", "skip_replica_start"].map { "RESET PERSIST IF EXISTS \($0)" }.joined(separator: "; ")
         return [
             "the server's settings were not reverted (\(reason)), "
-                + "so it starts read-only until you run on it: \(isLast ? "RESET REPLICA ALL; " : "")\(reset)"
+                + "so it starts read-only until you run on it: \(isLast ? "RESET REPLICA ALL FOR CHANNEL ''; " : "")\(reset)"
         ]
             + (isLast
                 ? ["its commits wait for semi-sync ACKs until it restarts, or you run on it: SET GLOBAL rpl_semi_sync_source_enabled = OFF"]

@@ -6,12 +6,13 @@ package enum LeaveScript {
     /// For a server whose former settings cannot be found, as on a day on which all nodes are lost.
     private static let replicaScript = """
         -- Fill in the primary, the user and the password.
-        STOP REPLICA;
+        STOP REPLICA FOR CHANNEL '';
         SET GLOBAL replica_net_timeout = DEFAULT;
         CHANGE REPLICATION SOURCE TO SOURCE_HOST='…', SOURCE_PORT=3306, SOURCE_USER='…', SOURCE_PASSWORD='…', SOURCE_AUTO_POSITION=1,
-          SOURCE_CONNECTION_AUTO_FAILOVER=0, SOURCE_CONNECT_RETRY=60, SOURCE_RETRY_COUNT=86400, SOURCE_HEARTBEAT_PERIOD=30;
+          SOURCE_CONNECTION_AUTO_FAILOVER=0, SOURCE_CONNECT_RETRY=60, SOURCE_RETRY_COUNT=86400, SOURCE_HEARTBEAT_PERIOD=30
+          FOR CHANNEL '';
         SELECT asynchronous_connection_failover_reset();
-        START REPLICA;
+        START REPLICA FOR CHANNEL '';
         RESET PERSIST IF EXISTS replica_net_timeout;
         RESET PERSIST IF EXISTS skip_replica_start;
 
@@ -21,7 +22,7 @@ package enum LeaveScript {
         -- The first statement confirms all blocked commits to their clients. With semisync_master.so, replace source with master.
         SET GLOBAL rpl_semi_sync_source_enabled = OFF;
         SET GLOBAL read_only = OFF;
-        RESET REPLICA ALL;
+        RESET REPLICA ALL FOR CHANNEL '';
         RESET PERSIST IF EXISTS super_read_only;
         RESET PERSIST IF EXISTS skip_replica_start;
         RESET PERSIST IF EXISTS replica_net_timeout;

@@ -71,6 +71,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case noCandidate = "no_candidate"
     case failoverPaused = "failover_paused"
     case eventsDisabled = "events_disabled"
+    case channelStopped = "channel_stopped"
     case hookFailed = "hook_failed"
     case serverHeld = "server_held"
     case serverSuspect = "server_suspect"

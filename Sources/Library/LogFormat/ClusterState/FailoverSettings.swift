@@ -35,6 +35,7 @@ public struct FailoverSettings: Hashable, Sendable {
     /// Ordered by the server's name. One that has ended stays until a leader removes it, so use ``maintenance(of:at:)``.
     package internal(set) var maintenance: [Maintenance] = []
     package var scheduledEvents = ScheduledEvents()
+    package var importChannels: [ImportChannel] = []
     /// The oldest first.
     package internal(set) var bypasses: [BypassRecord] = []
     /// While no server is registered: the epoch of the last primary, so that the next one gets a higher one. Otherwise 0.

@@ -44,6 +44,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// back or accepted, and the last ``Recovery`` (fields 35 and 36). The entry that raises the level also sets ``FailoverPolicy/enablesEvents``.
     /// Which readers need TLS or a password: ``ClusterSettings`` (fields 41 and 42), ``ClusterSettings/User`` (field 7) and ``TLSSettings``
     /// (field 4). ``ArchiveSettings``: whether it is unencrypted on purpose (field 20).
+    /// The list of each ``ImportChannel``: field 46 of ``ClusterSettings``.
     /// The issuers of the servers' certificates: field 15 of ``RegisteredServer``, and field 39 of ``ClusterSettings``.
     /// ``ClusterSettings``: the encryption of the log (fields 37 and 38), the ``RowRecord`` (field 40), and the ``Regions`` (field 43).
     case nine = 9
@@ -135,6 +136,7 @@ extension ClusterSettings {
         Addition("the issuer of a server's certificate", .nine) { settings in
             !settings.upstream.issuers.isEmpty || settings.failover.servers.contains { $0.issuer != nil }
         },
+        Addition("recording a named replication channel", .nine) { !$0.failover.importChannels.isEmpty },
         Addition("the setting encryption", .nine) { $0.encryption != EncryptionSettings() },
         Addition("the comparison of rows", .nine) { $0.failover.rows != RowRecord() },
         Addition("the setting regions", .nine) { $0.failover.regions != Regions() },

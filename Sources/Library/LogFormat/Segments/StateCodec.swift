@@ -67,7 +67,7 @@ extension ClusterSettings {
         static let upstreamURL: UInt16 = 5, upstreamPassword: UInt16 = 6, upstreamStarted: UInt16 = 7, user: UInt16 = 8
         static let consumer: UInt16 = 9, keyCheck: UInt16 = 10, featureLevel: UInt16 = 11
         static let upstreamVariable: UInt16 = 12, upstreamFactsEpoch: UInt16 = 13, upstreamBlock: UInt16 = 14
-        static let upstreamIssuer: UInt16 = 39
+        static let upstreamIssuer: UInt16 = 39, importChannel: UInt16 = 46
         static let registeredServer: UInt16 = 15, primaryStep: UInt16 = 16, automaticFailover: UInt16 = 17, automaticChange: UInt16 = 18
         static let undone: UInt16 = 19, policy: UInt16 = 20, maintenance: UInt16 = 21, scheduledEvents: UInt16 = 22, history: UInt16 = 23
         static let archive: UInt16 = 24, drill: UInt16 = 25, name: UInt16 = 26, acknowledging: UInt16 = 27, serverLogin: UInt16 = 28
@@ -163,6 +163,7 @@ extension ClusterSettings {
         if !sealedFormerPasswords.isEmpty { writer.field(Tag.formerPasswords, sealedFormerPasswords) }
         for hold in recoveryHolds { writer.field(Tag.recoveryHold, hold.encoded()) }
         // Release 0.8.0 refuses these fields.
+        for channel in failover.importChannels { writer.field(Tag.importChannel, channel.encoded()) }
         for cover in failover.encodedCovers() { writer.field(Tag.cover, cover) }
         if let recovery = failover.recovery { writer.field(Tag.recovery, recovery.encoded()) }
         if failover.rows != RowRecord() { writer.field(Tag.rows, failover.rows.encoded()) }
@@ -201,6 +202,7 @@ extension ClusterSettings {
             case Tag.policy: failover.policy = try FailoverPolicy(decoding: value)
             case Tag.maintenance: failover.maintenance.append(try Maintenance(decoding: value))
             case Tag.scheduledEvents: failover.scheduledEvents = try ScheduledEvents(decoding: value)
+            case Tag.importChannel: failover.importChannels.append(try ImportChannel(decoding: value))
             case Tag.history: history = try History(decoding: value)
             case Tag.archive: archive = try ArchiveSettings(decoding: value)
             case Tag.drill: drill = try DrillRecord(decoding: value)

@@ -1,13 +1,14 @@
 import LogFormat
 import MySQLClient
 
-/// The first list of the ``FailoverDecision``. Its first six rules also apply during maintenance. The others end a maintenance, or limit
+/// The first list of the ``FailoverDecision``. Its first seven rules also apply during maintenance. The others end a maintenance, or limit
 /// what Kingbus does during one. If no rule applies, ``StepRules`` decide.
 struct ClusterRules: RuleList {
     static let rules: [Rule<Self>] = [
         Rule("kill the session of an earlier task", \.killEarlierTask),
         Rule("track durability", \.decision.trackDurability),
         Rule("track what may have cost a server rows", \.decision.trackRows),
+        Rule("track the named channels", \.decision.trackImports),
         Rule("continue the reset of a binlog", \.decision.continueReset),
         Rule("check for transactions that were rolled back elsewhere", \.decision.checkCovers),
         Rule("continue a move to the other region", \.decision.continueMove),

@@ -27,6 +27,8 @@ extension FailoverDecision {
         case promote(String)
         /// Store which scheduled events are enabled at the primary.
         case events(ScheduledEvents)
+        /// Store the named replication channels that run at the primary, or were interrupted.
+        case imports([ImportChannel])
         case bypasses([BypassRecord])
         /// A server runs with durable or non-durable settings now, or has become suspect.
         case durability(of: String, from: Durability, to: Durability)
@@ -87,6 +89,7 @@ extension FailoverDecision.Change {
         case .choose(let name): return settings.choose(name, during: primary, at: now)
         case .promote(let name): return settings.openPrimary(name, of: epoch, at: now)
         case .events(let events): return settings.recordScheduledEvents(events)
+        case .imports(let channels): settings.failover.importChannels = channels
         case .bypasses(let bypasses): settings.record(bypasses: bypasses)
         case .durability(let name, let old, let new): return settings.changeDurability(of: name, from: old, to: new)
         case .filtered(let name): return settings.recordFilter(at: name)

@@ -56,6 +56,7 @@ extension FailoverDecision.View {
         purged = seen.purged
         votingRegion = seen.votingRegion
         storesRows = seen.settings.featureLevel >= .nine
+        storesImports = seen.settings.featureLevel >= .nine
         address = seen.address
         now = seen.now
         isReadingBinlog = seen.dump.isReading

@@ -20,6 +20,8 @@ extension FailoverDecision {
 
         /// Whether the cluster's feature level allows the ``RowRecord``.
         var storesRows = true
+        /// Whether it allows an ``ImportChannel``.
+        var storesImports: Bool = true
 
         /// See ``Regions/voting(in:)``.
         package var votingRegion: String?

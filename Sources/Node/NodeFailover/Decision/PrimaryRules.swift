@@ -23,6 +23,7 @@ struct PrimaryRules: ServerRuleList {
         Rule("restore the primary's saved settings", \.restoreStartupSettings),
         Rule("remove the primary's bypass marker", \.removeMark),
         Rule("reset the primary's old channel", \.resetChannel),
+        Rule("start the primary's named channels again", \.resumeImports),
     ]
 
     let decision: FailoverDecision

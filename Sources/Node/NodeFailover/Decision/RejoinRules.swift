@@ -26,8 +26,9 @@ struct RejoinRules: ServerRuleList {
         // Fencing
         Rule("record that the fence begins", \.beginFence),
         Rule("fence a former primary", \.fence),
+        Rule("disable a former primary's named channels", \.disableImports),
         // The rollback
-        Rule("roll nothing back at a server that may be promoted again", \.keepErrant),
+        Rule("roll nothing back that may still be needed", \.keepErrant),
         Rule("prove that no client saw the errant commits", \.prove),
         Rule("record that the rollback begins", \.beginRollback),
         Rule("record that a trimmed server needs no rollback", \.endAfterTrim),
@@ -115,7 +116,10 @@ struct RejoinRules: ServerRuleList {
 
     /// There is no new primary yet, and the chosen server may fail, too. This server would then have to become the primary again with all
     /// its transactions, so they are not rolled back yet. That is impossible once the log has transactions of a later primary.
-    private var keepErrant: Action? { needsRollback && decision.mayReturn(server, facts) ? .idle : nil }
+    /// Imported transactions are kept, too; see ``FailoverDecision/importedErrant(at:_:)``.
+    private var keepErrant: Action? {
+        needsRollback && (decision.mayReturn(server, facts) || !decision.importedErrant(at: server, facts).isEmpty) ? .idle : nil
+    }
 
     /// A commit that still waited for its ACK at the crash or the fence was never confirmed to its client, so it may be rolled back. If
     /// that cannot be proved, the server is held, and an operator decides. A fenced server with a ``RegisteredServer/reason`` needs no

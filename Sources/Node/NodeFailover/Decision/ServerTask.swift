@@ -19,6 +19,12 @@ enum ServerTask: Hashable, Sendable {
     case restorePrimary
     /// Make the primary forget where it has last replicated. Tools such as gh-ost would mistake it for a broken replica.
     case resetChannel
+    /// Stop the named replication channels. See FailoverDecision+Channels.swift.
+    case stopImports
+    /// Stop the named replication channels, and keep them from importing after a restart.
+    case disableImports
+    /// Start these named replication channels at the primary again.
+    case startImports([String])
     /// Make a replica start read-only, and not wait for ACKs.
     case restoreReplica
     /// Stop all writes, within seconds.
@@ -96,6 +102,7 @@ extension ServerTask {
     /// Whether the task may have no effect, so that other tasks must get their turn before it is repeated.
     var isOptional: Bool {
         if case .refetchRelayLog = self { return true }
+        if case .startImports = self { return true }
         return isRestoring || [.killLockHolders, .goOffline, .resetChannel, .removeMark, .renewLogin, .markGeneration].contains(self)
     }
 
@@ -105,6 +112,9 @@ extension ServerTask {
         case .killEarlierTask: "end earlier task"
         case .killLockHolders: "end locks"
         case .resetChannel: "reset channel"
+        case .stopImports: "stop imports"
+        case .disableImports: "disable imports"
+        case .startImports: "start imports"
         case .makeWritable, .makeWritableWithoutSemiSync: "open"
         case .removeMark: "remove mark"
         case .restoreSemiSync, .restorePrimary, .restoreReplica: "restore"
@@ -137,6 +147,8 @@ extension ServerTask {
         case .killEarlierTask: "kill the session of an earlier task"
         case .killLockHolders: "kill the sessions that hold blocking locks"
         case .resetChannel: "reset its former replication source"
+        case .stopImports, .disableImports: "stop its named replication channels"
+        case .startImports: "start its named replication channels"
         case .makeWritable, .makeWritableWithoutSemiSync: "become writable"
         case .removeMark: "remove the bypass marker"
         case .restoreSemiSync: "restore its semi-sync settings"
@@ -202,7 +214,10 @@ extension ServerTask {
         case .removeMark: for statement in try session.statements(changingMarks: { $0.bypass = nil }) { try session.run(statement) }
         case .restoreSemiSync: try session.restoreWaiting()
         case .restorePrimary: try session.restorePrimary()
-        case .resetChannel: try session.run("RESET REPLICA")
+        case .resetChannel: try session.run(DefaultChannel.reset)
+        case .stopImports: try session.stopImports()
+        case .disableImports: try session.disableImports()
+        case .startImports(let names): try session.startImports(named: names)
         case .restoreReplica: try session.restoreReplica()
         case .makeReadOnly: try session.makeReadOnly()
         case .killLockHolders: try session.killLockHolders()
@@ -225,6 +240,8 @@ extension ServerTask {
         case .replicate(let lost):
             let isNew = try session.createChannel(target.login)
             if !isNew { try session.updateUnconnectedChannel(target.login) }
+            // These options must not keep the server from replicating.
+            try? session.adoptApplierOptions()
             try session.replicate(until: target.required, recovering: lost, trying: isNew ? target.login?.caFile : nil)
         case .enableEvents(let events): try session.enable(events)
         }

@@ -10,6 +10,7 @@ struct SwitchoverRules: ServerRuleList {
         Rule("abort the switchover", \.abort),
         Rule("wait for the hook before-change") { $0.view.waitsForHook ? .wait(for: "the hook 'before-change'") : nil },
         Rule("wait for a target of the switchover", \.waitForTarget),
+        Rule("stop the old primary's named channels", \.stopImports),
         Rule("drain the proxies") { $0.view.waitsForProxies && !$0.facts.isSuperReadOnly ? waitForProxies : nil },
         Rule("make the old primary read-only") { $0.facts.isSuperReadOnly ? nil : $0.perform(.makeReadOnly) },
         Rule("wait for the old primary's last transactions", \.waitForLog),

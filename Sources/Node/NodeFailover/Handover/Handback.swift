@@ -91,9 +91,8 @@ package struct Handback: Sendable {
 
     /// All statements in their order, without semicolons and passwords.
     package var script: [String] {
-        let change = source.map {
-            ["STOP REPLICA"] + whileStopped + $0.statements(at: inventory.replica, password: nil) + ["START REPLICA"]
-        }
+        let (stop, start) = (facts.onDefaultChannel("STOP REPLICA"), facts.onDefaultChannel("START REPLICA"))
+        let change = source.map { [stop] + whileStopped + $0.statements(at: inventory.replica, password: nil) + [start] }
         // The primary may have restarted read-only by the time that an operator runs the script.
         return first + (isPrimary ? ["SET GLOBAL read_only = OFF"] : []) + (change ?? []) + settings
             + uninstalling(isSuperReadOnly: staysSuperReadOnly)
@@ -171,14 +170,15 @@ package struct Handback: Sendable {
     private mutating func removeChannel(_ former: inout [String: FormerSettings.Variable]) {
         guard facts.channel != nil else { return }
         settings += inventory.replica.statements(toList: [])
+        let reset = facts.onDefaultChannel("RESET REPLICA ALL")
         guard facts.grants?.has("RELOAD") == false else {
-            settings.append("RESET REPLICA ALL")
-            return changes.append("remove its replication configuration (RESET REPLICA ALL)")
+            settings.append(reset)
+            return changes.append("remove its replication configuration (\(reset))")
         }
         former[ServerInventory.startVariable] = nil
         warnings.append(
             "it keeps its replication configuration because the Kingbus account does not have the RELOAD privilege. "
-                + "Run on it: RESET REPLICA ALL; RESET PERSIST IF EXISTS skip_replica_start")
+                + "Run on it: \(reset); RESET PERSIST IF EXISTS skip_replica_start")
     }
 
     /// Disables semi-sync, unless the primary used it before Kingbus and enough of its own replicas acknowledge commits.

@@ -126,6 +126,7 @@ extension FormerSettings.Channel {
         present.isOn = wanted.isOn
         let all = login + options + wanted.options(replacing: present).map { "SOURCE_\($0)" }
         // Clear the source list for asynchronous connection failover. Otherwise the replica would return to a node within seconds.
-        return ["CHANGE REPLICATION SOURCE TO \(all.joined(separator: ", "))"] + replica.statements(toList: [])
+        return [replica.facts.onDefaultChannel("CHANGE REPLICATION SOURCE TO \(all.joined(separator: ", "))")]
+            + replica.statements(toList: [])
     }
 }

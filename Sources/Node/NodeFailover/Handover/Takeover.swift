@@ -69,7 +69,7 @@ package struct Takeover: Sendable {
             if facts.channel == nil { channel.filters = inventory.replica.waitingFilters }
             channel.sourceUUID = ""
             channel.usesGTIDs = true
-            facts.channels = facts.channels.filter { !$0.name.isEmpty } + [channel]
+            facts.channels = (role == .copy ? [] : facts.namedChannels) + [channel]
         }
         facts.checkRequirements()
         return facts
@@ -137,6 +137,7 @@ extension ServerSession {
         // A replica with semi-sync enabled as a source waits for ACKs and applies nothing, so STOP REPLICA would wait, too.
         if before.facts.waitsForACK { try run("SET PERSIST \(before.facts.name(of: Requirement.semiSyncSwitch)) = OFF") }
         try makeReadOnly()
+        if takeover.role == .copy { try removeCopiedImports() }
         let secret = try? run("SELECT User_password FROM mysql.slave_master_info WHERE Channel_name = ''")
         let statements = login.statements(at: before.replica, isNew: before.facts.channel == nil)
         do throws(ServerTaskError) { try replicate(after: statements) } catch {
@@ -161,10 +162,10 @@ extension ServerSession {
         let now = try inventory()
         let former = before.formerSettings(asPrimary: false)?.variables ?? [:]
         func restoring(_ names: String...) -> [String] { names.flatMap { Handback.statements(setting: $0, to: former[$0], at: now.facts) } }
-        var statements = ["STOP REPLICA"] + restoring(ServerInventory.timeoutVariable)
+        var statements = [DefaultChannel.stop] + restoring(ServerInventory.timeoutVariable)
         statements += before.record(of: TunedVariable.all.map(\.name)).flatMap { Handback.statements(setting: $0, to: $1, at: now.facts) }
         statements += source.statements(at: now.replica, password: password, tls: before.facts.channel?.tls)
-        if before.facts.isReplicating { statements.append("START REPLICA") }
+        if before.facts.isReplicating { statements.append(DefaultChannel.start) }
         statements += restoring("read_only", "super_read_only", Requirement.semiSyncSwitch)
         statements += before.facts.despiteReadOnly(now.plugins.subtracting(before.plugins).sorted().map { "UNINSTALL PLUGIN \($0)" })
         try runTogether(statements)

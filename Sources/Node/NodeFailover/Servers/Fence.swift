@@ -20,6 +20,8 @@ struct Fence {
     private static let turnMilliseconds: UInt64 = 50
     /// How long the query for the end of the binlog may take, in milliseconds.
     private static let statusMilliseconds: UInt64 = 1500
+    /// How long the fence waits for a named channel to stop, in milliseconds.
+    private static let stopMilliseconds: UInt64 = 3000
     /// How long a reserved connection may need for a ping, in milliseconds. There is no second attempt, because the fence kills all
     /// reserved connections that it does not use.
     private static let reserveMilliseconds: UInt64 = 3000
@@ -83,12 +85,7 @@ struct Fence {
         try session.keepOutClients(besides: ownIDs, unconfirmed: &unconfirmed)
         readOnlySetter.connection.begin("SET GLOBAL super_read_only = ON")
         for turn in 0..<Self.maxTurns {
-            if try isReadOnly() {
-                let name = try session.semiSyncNames()(Requirement.semiSyncSwitch)
-                try session.disconnectClients(besides: ownIDs, unconfirmed: &unconfirmed)
-                try session.run("SET GLOBAL \(name) = OFF")
-                return
-            }
+            if try isReadOnly() { return try disableSemiSync(unconfirmed: &unconfirmed) }
             let sessions = try session.run("SHOW PROCESSLIST")
             // An ACK that is sent before `readOnlySetter` waits for its lock lets the next write in. If that write is a CREATE USER, it
             // blocks the login for the next ACK. But `readOnlySetter` may also be stuck without showing a lock wait, and need the ACK to
@@ -103,6 +100,24 @@ struct Fence {
         throw ServerTaskError(
             reason: "its clients were disconnected, but their "
                 + (waitsForDisk ? "commits are waiting for its disk" : "statements have not finished yet"))
+    }
+
+    /// Step 5. Only the wait for an ACK has held back a named channel that imports, so that channel is stopped, too. STOP REPLICA waits for
+    /// the applier's commits, and so ends only after semi-sync is disabled. A server that also replicates from the nodes must continue that.
+    private func disableSemiSync(unconfirmed: inout GTIDSet) throws(ServerTaskError) {
+        let name = try session.semiSyncNames()(Requirement.semiSyncSwitch)
+        let channels = (try? session.channels()) ?? []
+        let stopsImports = channels.contains(where: \.isImporting) && !channels.contains { $0.name.isEmpty && $0.isRunning }
+        let before = try session.gtidSet("gtid_executed")
+        if stopsImports { readOnlySetter.connection.begin("STOP REPLICA") }
+        try session.disconnectClients(besides: ownIDs, unconfirmed: &unconfirmed)
+        try session.run("SET GLOBAL \(name) = OFF")
+        guard stopsImports else { return }
+        // If this fails, a task of its own stops the channel.
+        _ = try? readOnlySetter.connection.hasEnded(withinMilliseconds: Self.stopMilliseconds)
+        // An applier has no client.
+        let imported = try session.gtidSet("gtid_executed").subtracting(before)
+        unconfirmed.formUnion(imported.subtracting(imported.committed(at: session.target.serverUUID)))
     }
 
     /// Logs in, or uses a reserved connection if the login fails. After one failure, the reserve is tried first.

@@ -93,7 +93,7 @@ extension ServerSession {
             }
             try skip(gaps)
         }
-        if !channel.isReceiving, channel.receiverErrorCode == Self.refusedBySource { try run("START REPLICA IO_THREAD") }
+        if !channel.isReceiving, channel.receiverErrorCode == Self.refusedBySource { try run(DefaultChannel.startReceiver) }
     }
 
     /// ER_SERVER_SOURCE_FATAL_ERROR_READING_BINLOG: the source has sent error 1236.
@@ -101,12 +101,12 @@ extension ServerSession {
 
     /// Deletes the relay log, and starts replication. The server fetches again all transactions that it has not applied.
     func refetchRelayLog() throws(ServerTaskError) {
-        let change = "CHANGE REPLICATION SOURCE TO"
+        let (stop, start) = (DefaultChannel.stop, DefaultChannel.start)
         // A change while both threads are stopped deletes the relay log. Unlike RESET REPLICA, it needs no RELOAD, and keeps the delay.
         // If the server refuses any of that, RESET REPLICA is the fallback.
-        do throws(ServerTaskError) { try runTogether(["STOP REPLICA", "\(change) SOURCE_AUTO_POSITION = 1", "START REPLICA"]) } catch {
+        do throws(ServerTaskError) { try runTogether([stop, DefaultChannel.change(["SOURCE_AUTO_POSITION = 1"]), start]) } catch {
             let delay = try defaultChannel().delaySeconds
-            try runTogether(["STOP REPLICA", "RESET REPLICA", "\(change) SOURCE_DELAY = \(delay)", "START REPLICA"])
+            try runTogether([stop, DefaultChannel.reset, DefaultChannel.change(["SOURCE_DELAY = \(delay)"]), start])
         }
     }
 }

@@ -3,6 +3,20 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
+/// The statements for a server's default channel. Each names the channel, because the server may have others.
+enum DefaultChannel {
+    static let stop: String = statement("STOP REPLICA")
+    static let start: String = statement("START REPLICA")
+    static let stopReceiver: String = statement("STOP REPLICA IO_THREAD")
+    static let startReceiver: String = statement("START REPLICA IO_THREAD")
+    static let reset: String = statement("RESET REPLICA")
+
+    /// - Parameter options: such as `SOURCE_PORT = 3307`.
+    static func change(_ options: [String]) -> String { statement("CHANGE REPLICATION SOURCE TO \(options.joined(separator: ", "))") }
+
+    private static func statement(_ text: String) -> String { ReplicationChannel().statement(text) }
+}
+
 /// Statements that change a server's default replication channel: its source, its password and its TLS options. Tasks and operator requests
 /// use them to keep registered servers replicating from the Kingbus nodes.
 extension ServerSession {
@@ -28,7 +42,7 @@ extension ServerSession {
 
     /// Stops replication, runs the statements, starts it again, and waits until the replica is connected.
     func replicate(after statements: [String]) throws(ServerTaskError) {
-        try runTogether(["STOP REPLICA"] + statements + ["START REPLICA"])
+        try runTogether([DefaultChannel.stop] + statements + [DefaultChannel.start])
         try waitUntilConnected()
     }
 
@@ -59,7 +73,7 @@ extension ServerSession {
         guard let login else { return false }
         let isLeftover = "\(channel.source)" == login.staleSource && !channel.hasPosition && !login.nodes.contains(channel.source)
         guard channel.source.host.isEmpty || isLeftover else { return false }
-        try runTogether(["STOP REPLICA"] + login.statements(at: try replica(), isNew: true))
+        try runTogether([DefaultChannel.stop] + login.statements(at: try replica(), isNew: true))
         return true
     }
 
@@ -111,8 +125,8 @@ extension ServerSession {
     /// Runs `statements`, and then changes options of the receiver, given without `SOURCE_`. The applier keeps running.
     private func changeReceiver(_ options: [String], after statements: [String] = [], starts: Bool) throws(ServerTaskError) {
         guard !options.isEmpty else { return try runTogether(statements) }
-        let change = "CHANGE REPLICATION SOURCE TO " + options.map { "SOURCE_\($0)" }.joined(separator: ", ")
-        try runTogether(statements + ["STOP REPLICA IO_THREAD", change] + (starts ? ["START REPLICA IO_THREAD"] : []))
+        let change = DefaultChannel.change(options.map { "SOURCE_\($0)" })
+        try runTogether(statements + [DefaultChannel.stopReceiver, change] + (starts ? [DefaultChannel.startReceiver] : []))
     }
 
     func replica() throws(ServerTaskError) -> ReplicaServer {

@@ -246,7 +246,8 @@ struct ServerSession {
     /// Stops replication on the server that is chosen as the next primary. The startup settings are persisted now, because a server that
     /// cannot persist them must not be promoted. After this, the promotion only changes variables in memory.
     func stopReplication() throws(ServerTaskError) {
-        try run("STOP REPLICA")
+        // A primary may import on a named channel. The idle applier of a disabled one would make it look like a replica.
+        try run(try channels().contains(where: \.isImporting) ? DefaultChannel.stop : "STOP REPLICA")
         try persistSafeStartup()
         try rotateLargeBinlog()
     }
@@ -358,7 +359,7 @@ struct ServerSession {
             if !login.nodes.contains(channel.source) { try runTogether(ChannelUpdate(of: try replica(), to: login.wanted).list) }
         }
         // Somebody may have stopped only the applier, so both threads are started.
-        var batch = StatementBatch(["STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO \(source)", "START REPLICA"])
+        var batch = StatementBatch([DefaultChannel.stopReceiver, DefaultChannel.change([source]), DefaultChannel.start])
         try run(&batch, failure: "failed to change its replication source to \(address)")
     }
 
@@ -387,10 +388,10 @@ struct ServerSession {
     private func startReplication() throws(ServerTaskError) {
         if try defaultChannel().hasTornRelayLog { return try refetchRelayLog() }
         let refusal: ErrorPacket?
-        do { refusal = try session.refusal(of: "START REPLICA") } catch { throw ServerTaskError(error) }
+        do { refusal = try session.refusal(of: DefaultChannel.start) } catch { throw ServerTaskError(error) }
         guard let refusal else { return }
-        if refusal.code == Self.relayLogIsLost { try runTogether(["STOP REPLICA", "RESET REPLICA"]) }
-        try run("START REPLICA")
+        if refusal.code == Self.relayLogIsLost { try runTogether([DefaultChannel.stop, DefaultChannel.reset]) }
+        try run(DefaultChannel.start)
     }
 
     /// Replicates the server's own transactions back from the cluster after it has lost them in a crash. MySQL ignores events with its own
@@ -418,6 +419,6 @@ struct ServerSession {
 
     /// The default replication channel, or an empty, stopped one if the server has none.
     func defaultChannel() throws(ServerTaskError) -> ReplicationChannel {
-        ReplicationChannel.all(in: try run("SHOW REPLICA STATUS")).first { $0.name.isEmpty } ?? ReplicationChannel()
+        try channels().first { $0.name.isEmpty } ?? ReplicationChannel()
     }
 }

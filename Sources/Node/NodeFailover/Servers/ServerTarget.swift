@@ -19,6 +19,8 @@ struct ServerTarget: Sendable {
     var isCurrent: @Sendable () -> Bool = { false }
     /// For a task that lets the server replicate; nil if the cluster has no login for its servers.
     var login: NodeLogin?
+    /// For a task that lets the server replicate: the other members that respond.
+    var peers: [ServerTarget] = []
     /// The time of a former primary's last response as the primary, in seconds since 1970 by its own clock.
     var respondedAt: UInt64?
     /// The id in the server's ``BypassMark`` when the task was decided, or 0 if it had none; nil if the task does not depend on the mark.

@@ -29,7 +29,8 @@ extension ServerOverview {
             let predicate = "is not being managed by Kingbus: a clone to this server has not finished"
             return [ServerAlert(code: .serverOther, predicate: predicate, hint: hint)]
         }
-        return (detectAlerts(at: server) + [settings.awaitsClaim ? nil : rowsAlert(server)]).compactMap(\.self).map { alert in
+        let ofLog = settings.awaitsClaim ? [] : [rowsAlert(server), stoppedChannelAlert(server)]
+        return (detectAlerts(at: server) + ofLog).compactMap(\.self).map { alert in
             var alert = alert
             if mayBeOutdated(alert, about: server) {
                 alert.hint =

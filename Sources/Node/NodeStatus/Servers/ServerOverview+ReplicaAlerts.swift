@@ -103,6 +103,7 @@ extension ServerOverview {
     /// The alert about a former primary that has not rejoined. Its hint depends on what keeps Kingbus from rejoining the server.
     func formerPrimaryAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard server.standing != .held else { return nil }
+        if let alert = importedErrantAlert(server, facts) { return alert }
         let failure = failureSuffix(at: server)
         // Some privileges are normally only advice. If a task has failed for a missing privilege, the hint grants them.
         let isDenied = !failure.isEmpty && cluster.failover.isDenied(at: server.name)

@@ -65,7 +65,8 @@ package struct NodeChannel {
         present.isOn = tls.isOn
         options += tls.options(replacing: present).map { "\(source)_\($0)" }
         if replica.facts.release >= ServerVersion(8, 0, 4) { options.append("GET_\(source)_PUBLIC_KEY=1") }
-        return listStatements + ["\(change) \(options.joined(separator: ", "))"] + (mayPersist ? [timeoutStatement].compactMap(\.self) : [])
+        let statement = replica.facts.onDefaultChannel("\(change) \(options.joined(separator: ", "))")
+        return listStatements + [statement] + (mayPersist ? [timeoutStatement].compactMap(\.self) : [])
     }
 }
 

@@ -111,7 +111,7 @@ package struct ObservedServer: Hashable, Sendable {
 
     /// The default channel, which replicates from the cluster.
     package var channel: ReplicationChannel? { channels.first { $0.name.isEmpty } }
-    package var isReplicating: Bool { channel.map { $0.isReceiving || $0.isApplying } ?? false }
+    package var isReplicating: Bool { channel?.isRunning ?? false }
 
     /// Whether it is set up as a member of Group Replication, also if it is outside of its group now.
     package var isGroupMember: Bool { self["group_replication_group_name"]?.isEmpty == false }

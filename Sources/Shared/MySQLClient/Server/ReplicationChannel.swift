@@ -40,6 +40,8 @@ package struct ReplicationChannel: Hashable, Sendable {
     /// The user that it logs in as.
     package var user: String = ""
     package var tls: ChannelTLS = ChannelTLS()
+    /// `NETWORK_NAMESPACE`; empty for the default one.
+    package var networkNamespace: String = ""
 
     package init(name: String = "") { self.name = name }
 
@@ -88,7 +90,9 @@ package struct ReplicationChannel: Hashable, Sendable {
         name = text("Channel_Name")
         source = HostPort(host: text("Source_Host", "Master_Host"), port: UInt16(text("Source_Port", "Master_Port")) ?? 0)
         sourceUUID = text("Source_UUID", "Master_UUID")
-        hasPosition = !text("Source_Log_File", "Master_Log_File").isEmpty
+        // With GTID_ONLY, the file is INVALID from a restart until the next connection, even after RESET REPLICA.
+        hasPosition = !["", "INVALID"].contains(text("Source_Log_File", "Master_Log_File"))
+        networkNamespace = text("Network_Namespace")
         let receiver = text("Replica_IO_Running", "Slave_IO_Running")
         isReceiving = !receiver.isEmpty && receiver != "No"
         isConnected = receiver == "Yes"

@@ -173,7 +173,7 @@ extension Requirement {
             (facts.channel?.filters ?? [:]).sorted { $0.key < $1.key }.map { name, value in
                 // A filter can come from a statement or from my.cnf, and the server does not report which.
                 let statements = ["STOP REPLICA", "CHANGE REPLICATION FILTER \(name.uppercased()) = ()", "START REPLICA"]
-                return Finding(name, is: value, Remedy(statements, option: .remove(name), needsCopy: true))
+                return Finding(name, is: value, Remedy(statements.map(facts.onDefaultChannel), option: .remove(name), needsCopy: true))
             }
         },
         channel("IGNORE_SERVER_IDS", "()", changesRows, "The server skips transactions from these server ids.") {
@@ -189,13 +189,21 @@ extension Requirement {
             name: "channels", wanted: "only the default channel", levels: obstacleForRegistered,
             meaning: "The server receives transactions that the other servers do not have.", reads: []
         ) { facts in
-            facts.channels.filter { !$0.name.isEmpty }.map { channel in
-                let name = SQLText.quoted(channel.name)
-                return Finding(
-                    "channels", "it also replicates on the channel \(name)",
-                    Remedy(["STOP REPLICA FOR CHANNEL \(name)", "RESET REPLICA ALL FOR CHANNEL \(name)"]))
+            facts.channels.filter(\.isImporting).map {
+                Finding("channels", "it also replicates on the channel \(SQLText.quoted($0.name))", Remedy($0.removal))
             }
         },
+        Requirement(
+            name: "stopped channels", wanted: "none, except those that Kingbus has disabled",
+            levels: [.registered: .warning, .primary: .warning],
+            meaning:
+                "A replica starts all its channels when it restarts, and then receives transactions that the other servers do not have.",
+            reads: []
+        ) { facts in
+            facts.namedChannels.filter { !$0.isRunning && !$0.isDisabled }.map {
+                Finding("channels", "it also has the stopped channel \(SQLText.quoted($0.name))", Remedy($0.removal))
+            }
+        }.refusingNewServers,
         Requirement(
             name: "binlog_format of a replica", wanted: "ROW or MIXED", levels: [.replica: .warning, .registered: .warning],
             meaning: "Replication stops at the first row event, because the server cannot write it to its own binlog.", reads: []
@@ -221,7 +229,7 @@ extension Requirement {
             var remedy = facts.settingForApplier("sql_mode", to: SQLText.quoted(others))
             // After its first attempt, the channel keeps a namespace that consists of spaces.
             if facts.channel?.source.host.hasSuffix(" ") == true {
-                remedy.statements.insert("CHANGE REPLICATION SOURCE TO NETWORK_NAMESPACE = ''", at: 1)
+                remedy.statements.insert(facts.onDefaultChannel("CHANGE REPLICATION SOURCE TO NETWORK_NAMESPACE = ''"), at: 1)
             }
             remedy.remark = "An application that needs the mode can set it in its sessions."
             return remedy
@@ -244,7 +252,7 @@ extension Requirement {
         Requirement(name: name, wanted: wanted, levels: levels, meaning: meaning, reads: []) { facts in
             let statements =
                 ["STOP REPLICA", "CHANGE REPLICATION SOURCE TO \(name) = \(wanted)"] + (facts.isReplicating ? ["START REPLICA"] : [])
-            return facts.channel.flatMap(wrongValue).map { [Finding(name, is: $0, Remedy(statements))] } ?? []
+            return facts.channel.flatMap(wrongValue).map { [Finding(name, is: $0, Remedy(statements.map(facts.onDefaultChannel)))] } ?? []
         }
     }
 
