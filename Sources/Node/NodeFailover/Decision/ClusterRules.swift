@@ -8,6 +8,7 @@ struct ClusterRules: RuleList {
         Rule("kill the session of an earlier task", \.killEarlierTask),
         Rule("track durability", \.decision.trackDurability),
         Rule("track what may have cost a server rows", \.decision.trackRows),
+        Rule("track the named channels", \.decision.trackImports),
         Rule("continue the reset of a binlog", \.decision.continueReset),
         Rule("check for transactions that were rolled back elsewhere", \.decision.checkCovers),
         Rule("continue a move to the other region", \.decision.continueMove),

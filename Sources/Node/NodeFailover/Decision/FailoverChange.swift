@@ -29,6 +29,8 @@ extension FailoverDecision {
         case events(ScheduledEvents)
         /// Store ``FailoverSettings/usersSeen``.
         case usersSeen([String])
+        /// Store the named replication channels that run at the primary, or were interrupted.
+        case imports([ImportChannel])
         case bypasses([BypassRecord])
         /// A server runs with durable or non-durable settings now, or has become suspect.
         case durability(of: String, from: Durability, to: Durability)
@@ -90,6 +92,7 @@ extension FailoverDecision.Change {
         case .promote(let name): return settings.openPrimary(name, of: epoch, at: now)
         case .events(let events): return settings.recordScheduledEvents(events)
         case .usersSeen(let users): settings.failover.usersSeen = users
+        case .imports(let channels): settings.failover.importChannels = channels
         case .bypasses(let bypasses): settings.record(bypasses: bypasses)
         case .durability(let name, let old, let new): return settings.changeDurability(of: name, from: old, to: new)
         case .filtered(let name): return settings.recordFilter(at: name)

@@ -24,6 +24,8 @@ extension FailoverDecision {
         var storesLogins = true
         /// Whether each node refuses to send a server its own transactions after later ones. Nodes of release 0.8.0 do not.
         var isOrderChecked: Bool = false
+        /// Whether it allows an ``ImportChannel``.
+        var storesImports: Bool = true
 
         /// See ``Regions/voting(in:)``.
         package var votingRegion: String?

@@ -93,17 +93,17 @@ extension ServerSession {
             }
             try skip(gaps)
         }
-        if channel.isRefusedDump { try run("START REPLICA IO_THREAD") }
+        if channel.isRefusedDump { try run(DefaultChannel.startReceiver) }
     }
 
     /// Deletes the relay log, and starts replication. The server fetches again all transactions that it has not applied.
     func refetchRelayLog() throws(ServerTaskError) {
-        let change = "CHANGE REPLICATION SOURCE TO"
+        let (stop, start) = (DefaultChannel.stop, DefaultChannel.start)
         // A change while both threads are stopped deletes the relay log. Unlike RESET REPLICA, it needs no RELOAD, and keeps the delay.
         // If the server refuses any of that, RESET REPLICA is the fallback.
-        do throws(ServerTaskError) { try runTogether(["STOP REPLICA", "\(change) SOURCE_AUTO_POSITION = 1", "START REPLICA"]) } catch {
+        do throws(ServerTaskError) { try runTogether([stop, DefaultChannel.change(["SOURCE_AUTO_POSITION = 1"]), start]) } catch {
             let delay = try defaultChannel().delaySeconds
-            try runTogether(["STOP REPLICA", "RESET REPLICA", "\(change) SOURCE_DELAY = \(delay)", "START REPLICA"])
+            try runTogether([stop, DefaultChannel.reset, DefaultChannel.change(["SOURCE_DELAY = \(delay)"]), start])
         }
     }
 }
