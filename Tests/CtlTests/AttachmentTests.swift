@@ -47,6 +47,19 @@ import Testing
         #expect(error?.hint == "check that you specified the right server and the right cluster")
     }
 
+    @Test("a former upstream is served although it still lists the cluster as a replica")
+    func formerUpstream() throws {
+        var server = try replica()
+        server.replicas = ["cluster"]
+        var attachment = Attachment(replica: server, status: try status())
+        attachment.status.serverUUID = "cluster"
+        attachment.status.upstream.state = .running
+        attachment.status.upstream.serverUUID = Self.own
+        #expect(#expect(throws: ToolError.self) { try attachment.check() }?.message.hasSuffix("it is the cluster's upstream") == true)
+        attachment.status.upstream.serverUUID = Self.source
+        try attachment.check()
+    }
+
     @Test("a server with a part of the log's transactions is served, unless what it lacks is purged")
     func sets() throws {
         #expect(try refusal(replica()) == nil)

@@ -45,7 +45,7 @@ package struct AttachJob: PlannedJob {
         readPassword: @escaping () throws(ToolError) -> String
     ) async throws(ToolError) {
         let session = MySQLSession(connection) { error, _ in ToolError(server: error) }
-        var attachment = try await Self.attachment(of: session.read(ReplicaServer.init(of:)), client)
+        var attachment = try await Self.attachment(of: session.read(ReplicaServer.init(of:)), at: session.endpoint, client)
         attachment.userNeedsTLS = attachment.status.tls?.users?.contains(user) == true
         try attachment.check()
         if attachment.needsTLS, attachment.replica.facts.release < ServerVersion(8, 0, 0),
@@ -135,8 +135,10 @@ package struct AttachJob: PlannedJob {
     }
 
     /// The state of the server and the cluster. If the server has transactions that the cluster lacks, this waits some time for the
-    /// cluster.
-    private static func attachment(of replica: ReplicaServer, _ client: AdminClient) async throws(ToolError) -> Attachment {
+    /// cluster. It also waits while the cluster may be changing from this server to another upstream.
+    private static func attachment(of replica: ReplicaServer, at address: String, _ client: AdminClient) async throws(ToolError)
+        -> Attachment
+    {
         let deadline = Deadline(after: arrivalTime, pollingEvery: pollInterval)
         while true {
             var attachment = Attachment(replica: replica, status: try await client.call(API.status))
@@ -144,7 +146,10 @@ package struct AttachJob: PlannedJob {
             attachment.registered = answer.servers.first { $0.serverUUID == replica.facts.serverUUID }
             attachment.primary = answer.primary.server
             let unknown = try attachment.unknown()
-            if attachment.getsOnlySettings || unknown.all.isEmpty || unknown.isOwn { return attachment }
+            let upstream = attachment.status.upstream
+            let next = upstream.host.map { "\(HostPort(host: $0, port: upstream.port ?? MySQLURL.defaultPort))" }
+            let isChanging = attachment.isUpstream && attachment.registered == nil && next != address
+            if !isChanging, attachment.getsOnlySettings || unknown.all.isEmpty || unknown.isOwn { return attachment }
             guard await deadline.pause() else { return attachment }
         }
     }

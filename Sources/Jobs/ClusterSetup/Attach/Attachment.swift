@@ -24,6 +24,12 @@ struct Attachment {
         return isPrimary || registered.map { $0.standing != .member } == true && !hasSettings
     }
 
+    /// Whether the cluster reads from the server. A former upstream lists the cluster among its replicas for a few more seconds.
+    var isUpstream: Bool {
+        let readsOther = status.upstream.state == .running && status.upstream.serverUUID.map { $0 != replica.facts.serverUUID } == true
+        return replica.replicas.contains(status.serverUUID ?? "") && !readsOther
+    }
+
     /// The cluster's transactions.
     var executed: GTIDSet { get throws(ToolError) { try status.set(status.executedGTIDSet) } }
 
@@ -82,7 +88,7 @@ struct Attachment {
                     "kingbus-ctl servers list shows what the rejoin is waiting for")
             }
         }
-        guard !replica.replicas.contains(status.serverUUID ?? "") else {
+        guard !isUpstream else {
             throw refuse(
                 "it is the cluster's upstream",
                 "switch the cluster to another server first: kingbus-ctl upstream switch URL; if this server should become a replica"
