@@ -168,6 +168,13 @@ import Testing
         #expect(#expect(throws: ToolError.self) { try ApplyPlan.indexOfPrimary([replica, passive]) }?.message.hasSuffix("from c") == true)
     }
 
+    @Test func `after a move, the first server with the highest priority is the primary`() {
+        let servers: [(addition: ServerAddition, passwordFile: String?)] = [("a", 50), ("b", 100), ("c", 100)].map {
+            (ServerAddition(name: $0.0, url: "", priority: UInt64($0.1)), nil)
+        }
+        #expect(ApplyPlan.orderOfMove(servers).map(\.addition.name) == ["b", "a", "c"])
+    }
+
     @Test func `a rotation updates each password file of its account once, and none that another account needs`() throws {
         let text = """
             cluster: shop

@@ -16,7 +16,7 @@ package struct AdminError: Error, Hashable, Sendable {
     /// For people: what is wrong, and where.
     package var message: String
     /// For people: what to do. Empty if the message says everything.
-    var hint: String
+    package var hint: String
     /// Headers of the answer, for example `Allow`.
     var headers: HTTPFields
 

@@ -28,7 +28,18 @@ package struct ApplyJob: PlannedJob {
         name = file.name
     }
 
-    package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool { try dialogue.allows(changes, warnings: plan.warnings) }
+    package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        guard plan.obstacles.isEmpty else {
+            dialogue.show(plan.obstacles.map { "obstacle: \($0.onOneLine)" })
+            let count = Wording.count(UInt64(plan.obstacles.count), "obstacle", "obstacles")
+            throw ToolError(
+                .failure,
+                "nothing was changed: the servers cannot take over from the upstream because of \(count)"
+                    + (dialogue.isJSON ? ": \(plan.obstacles.joined(separator: " "))" : ""),
+                hint: "see move-in.md in the manual", apiCode: .serverSettings)
+        }
+        return try dialogue.allows(changes, warnings: plan.warnings)
+    }
 
     package func perform(in dialogue: Dialogue) async throws(ToolError) {
         for step in plan.steps {

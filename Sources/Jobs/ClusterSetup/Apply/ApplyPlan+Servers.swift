@@ -11,6 +11,7 @@ extension ApplyPlan {
     mutating func planServers(_ present: ServersAnswer) async throws(ToolError) {
         guard let wanted = file.servers else { return }
         let isFirst = present.servers.isEmpty
+        if isFirst, try await planMove(to: wanted) { return }
         var plans: [(join: ServerJoin, plan: HandoverAnswer)] = []
         for (var addition, passwordFile) in wanted {
             let known = present.servers.first { $0.name == addition.name }
@@ -51,14 +52,18 @@ extension ApplyPlan {
         for (join, plan) in plans {
             let known = present.servers.first { $0.name == join.addition.name }
             let changes = plan.changes + (known?.differences(to: join.addition) ?? [])
-            // The file may set the limit that the leader misses.
-            let hasLimit = file.retention.retainBytes?.amount != nil || file.retention.retainAge?.amount != nil
-            warnings += hasLimit ? plan.warningsBesidesRetention : plan.warnings
+            addWarnings(of: plan)
             addsServer = addsServer || known == nil
             add(changes.map { "\(join.addition.name): \($0)" }) { () throws(ToolError) in try await join.waitForSemiSync(after: join.run())
             }
         }
         try planRemovals(of: present.servers.filter { server in !wanted.contains { $0.addition.name == server.name } }, present)
+    }
+
+    mutating func addWarnings(of plan: HandoverAnswer) {
+        // The file may set the limit that the leader misses.
+        let hasLimit = file.retention.retainBytes?.amount != nil || file.retention.retainAge?.amount != nil
+        warnings += hasLimit ? plan.warningsBesidesRetention : plan.warnings
     }
 
     /// - Returns: nil for a registered server that cannot be compared. One broken server must not keep a person from changing the rest.

@@ -20,7 +20,7 @@ extension ApplyPlan {
     }
 
     /// Whether no member runs release 0.8.0.
-    private var isUpgraded: Bool { status.featureLevel >= FeatureLevel.nine.rawValue }
+    var isUpgraded: Bool { status.featureLevel >= FeatureLevel.nine.rawValue }
 
     /// See ``ServerJoin/replicationTLS``.
     var replicationTLS: LinkTLS? { tls.ofReplicas == status.tlsSettings.ofReplicas ? nil : tls.ofReplicas ?? LinkTLS() }

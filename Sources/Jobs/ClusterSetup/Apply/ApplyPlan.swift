@@ -15,6 +15,8 @@ struct ApplyPlan {
 
     private(set) var steps: [Step] = []
     var warnings: [String] = []
+    /// What keeps the servers from taking over from an outside primary, each as a line. With any, no step may be performed.
+    var obstacles: [String] = []
     /// Whether a node or a registered server could not be compared with the file.
     var isIncomplete: Bool = false
     /// The members that do not answer. Their entries are as the file describes them, but they may have lost their data.

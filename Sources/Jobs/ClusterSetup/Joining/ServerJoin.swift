@@ -20,6 +20,8 @@ struct ServerJoin {
     let report: (String) -> Void
     /// What a replica gets instead of the cluster's rule; nil for that rule.
     var replicationTLS: LinkTLS?
+    /// See ``ServerPreparation/movingIn``.
+    var isMovingIn: Bool = false
 
     /// What the leader would change. It changes nothing.
     ///
@@ -30,7 +32,7 @@ struct ServerJoin {
         var request = ServerPreparation(addition)
         (request.errantGTIDSet, request.replicationTLS) = (errant.map { "\($0)" }, replicationTLS?.options)
         if let errant { report("\(addition.name): searching its binlog for the errant transactions \(errant.brief)") }
-        (request.dryRun, request.asReplica) = (true, asReplica ? true : nil)
+        (request.dryRun, request.asReplica, request.movingIn) = (true, asReplica ? true : nil, isMovingIn ? true : nil)
         return try await client.requestWithRetries(API.prepareServer(addition.name), request).decoded()
     }
 
@@ -71,6 +73,7 @@ struct ServerJoin {
     func prepare(isCopy: Bool = false) async throws(ToolError) -> HandoverAnswer {
         var request = ServerPreparation(addition)
         (request.copied, request.replicationTLS) = (isCopy ? true : nil, replicationTLS?.options)
+        request.movingIn = isMovingIn ? true : nil
         let answer = try await client.requestWithRetries(API.prepareServer(addition.name), request).decoded()
         if let failure = answer.failure { report("\(addition.name): \(failure)") }
         return answer
@@ -162,12 +165,27 @@ extension AdminClient {
     func waitUntilCaughtUp(_ name: String, report: (String) -> Void) async throws(ToolError) {
         let status = try await call(API.status)
         let wanted = try status.set(status.executedGTIDSet)
+        try await ServerJoin.waitWhileCatchingUp(name, report: report) { () async throws(ToolError) -> (UInt64?, String?) in
+            let server = try await call(API.servers).servers.first { $0.name == name }
+            guard let text = server?.missingGTIDSet else { return (nil, server?.problems.first) }
+            return (try status.set(text).intersection(wanted).count, server?.problems.first)
+        }
+    }
+}
+
+extension ServerJoin {
+    /// Waits until a replica is missing no transaction.
+    ///
+    /// - Parameter poll: returns how many it is missing, or nil if that is unknown; and what is wrong with the replica, if anything.
+    /// - Throws: if the replica applies nothing for a minute.
+    static func waitWhileCatchingUp(_ name: String, report: (String) -> Void, poll: () async throws(ToolError) -> (UInt64?, String?))
+        async throws(ToolError)
+    {
         var deadline = Deadline(after: .seconds(60), pollingEvery: .milliseconds(200))
         var (fewest, reportAt) = (UInt64.max, Deadline.now + .seconds(3))
         while true {
-            let server = try await call(API.servers).servers.first { $0.name == name }
-            if let text = server?.missingGTIDSet {
-                let count = try status.set(text).intersection(wanted).count
+            let (count, problem) = try await poll()
+            if let count {
                 if count == 0 { return }
                 if count < fewest {
                     fewest = count
@@ -180,7 +198,7 @@ extension AdminClient {
             }
             guard await deadline.pause() else {
                 throw ToolError(
-                    .timedOut, "\(name) is not catching up" + (server?.problems.first.map { ": \($0)" } ?? ""),
+                    .timedOut, "\(name) is not catching up" + (problem.map { ": \($0)" } ?? ""),
                     hint: "kingbus-ctl status shows its state")
             }
         }

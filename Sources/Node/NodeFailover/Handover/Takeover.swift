@@ -32,10 +32,11 @@ package struct Takeover: Sendable {
     package let tuning: [TunedVariable]
 
     /// `isCandidate` is whether the server may become the primary. `clusterUUID` is the `server_uuid` with which the cluster serves
-    /// replicas. `mayTune` is whether the server is new, and `leave` could revert a ``TunedVariable``.
+    /// replicas. `mayTune` is whether the server is new, and `leave` could revert a ``TunedVariable``. `replacesLogin` is whether a
+    /// replica that an operator has attached to the nodes gets the channel that Kingbus maintains, like any other replica.
     package init(
         of inventory: ServerInventory, role: Role, isCandidate: Bool, clone: CloneNeed, clusterUUID: String,
-        wanted: WantedChannel = WantedChannel(), mayTune: Bool = false
+        wanted: WantedChannel = WantedChannel(), mayTune: Bool = false, replacesLogin: Bool = false
     ) {
         self.inventory = inventory
         self.role = role
@@ -48,15 +49,18 @@ package struct Takeover: Sendable {
         let needsClone = clone != .unneeded && !inventory.plugins.contains(ServerPlugin.clone.name)
         plugins = role == .untouched ? [] : (needsSemiSync ? [.semiSync] : []) + (needsClone ? [.clone] : [])
         let isAttached = facts.channel.map { $0.sourceUUID == clusterUUID && !$0.isRefused && !$0.hasTLSError } ?? false
-        movesReplication = role == .copy || role == .leaving || role == .replica && !isAttached
+        movesReplication = role == .copy || role == .leaving || role == .replica && (!isAttached || replacesLogin)
         let update = ChannelUpdate(of: inventory.replica, to: wanted)
-        self.update = role == .replica && isAttached && !update.changes.isEmpty ? update : nil
+        self.update = role == .replica && !movesReplication && !update.changes.isEmpty ? update : nil
     }
 
     /// Whether the replica would get new TLS options while its receiver is stopped, so that no connection tests them.
     package var leavesTLSUntested: Bool {
         update?.formerOptions.isEmpty == false && inventory.facts.channel.map { $0.isReceiving || $0.isRefused } != true
     }
+
+    /// Whether the server's channel needs other TLS options than it has now.
+    package var changesTLS: Bool { !ChannelUpdate(of: inventory.replica, to: wanted).formerOptions.isEmpty }
 
     /// The server as it will be afterwards.
     package var expected: ObservedServer {

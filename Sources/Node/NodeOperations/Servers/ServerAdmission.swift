@@ -130,14 +130,20 @@ struct ServerAdmission: Sendable {
                     + "If the primary does not have these transactions either, re-clone this server with --clone.")
     }
 
-    /// Checks whether the server's settings fit its role.
-    ///
-    /// - Throws: 409 with the reason.
-    func checkSettings(_ facts: ObservedServer, isFirst: Bool, serverIDs: [String: UInt32]) throws(AdminError) {
+    /// The settings that do not fit the server's role.
+    func obstacles(in facts: ObservedServer, isFirst: Bool) -> [Finding] {
         // A registered server must be able to get a new password in any case. Alerts report what is wrong with it.
         let becomesCandidate = isFirst || server.priority > 0 && known?.priority ?? 0 == 0
         var obstacles = facts.findings(for: becomesCandidate ? .primary : .registered, .obstacle)
         if becomesCandidate { obstacles += facts.findings.filter(\.refusesNewServers) }
+        return obstacles
+    }
+
+    /// Checks whether the server's settings fit its role.
+    ///
+    /// - Throws: 409 with the reason.
+    func checkSettings(_ facts: ObservedServer, isFirst: Bool, serverIDs: [String: UInt32]) throws(AdminError) {
+        var obstacles = obstacles(in: facts, isFirst: isFirst)
         if let other = obstacles.first(where: { $0.name == "channels" }) {
             throw .notAdded(.otherChannel, other.problem, hint: other.remedy.hint(at: nil))
         }
@@ -190,7 +196,7 @@ struct ServerAdmission: Sendable {
     // MARK: - At the server
 
     /// A person waits for the answer, and the node that has passed the request on waits for six seconds.
-    private static let options: MySQLConnection.Options = {
+    static let options: MySQLConnection.Options = {
         var options = MySQLConnection.Options()
         options.lookupTimeout = .seconds(2)
         options.connectTimeoutMilliseconds = 2500

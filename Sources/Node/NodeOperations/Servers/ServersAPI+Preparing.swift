@@ -39,6 +39,9 @@ extension ServersAPI: HandoverBackend {
             answer.newIssuer = try await onThread { [admission] () throws(AdminError) in try admission.newIssuer() }?.text
             return answer
         }
+        if preparation.movingIn == true, committed.snapshot.state.settings.failover.servers.isEmpty {
+            return try await moveIn(admission, preparation, wanted: wanted)
+        }
         let passwordChange = admission.changesPassword ? ["store its new password"] : []
         guard let inventory = try await inventory(admission) else {
             guard !isCopy else { throw .notAdded(.serverUnreachable, "it does not respond", hint: "Start it, and try again.") }
@@ -56,7 +59,7 @@ extension ServersAPI: HandoverBackend {
             of: inventory, role: role, isCandidate: role == .primary || admission.server.priority > 0,
             clone: preparation.donor == true ? .required : admission.known == nil ? .wanted : .unneeded,
             clusterUUID: "\(committed.snapshot.state.serverUUID)", wanted: wanted,
-            mayTune: admission.known == nil && isReversible)
+            mayTune: admission.known == nil && isReversible, replacesLogin: preparation.movingIn == true)
         guard preparation.replicationTLS == nil || !takeover.leavesTLSUntested else {
             throw .notAdded(
                 .serverRefuses, "its replication is stopped, so the new TLS options cannot be tested", hint: "Run on it: START REPLICA")
@@ -97,9 +100,7 @@ extension ServersAPI: HandoverBackend {
         guard committed.snapshot.state.settings.failover.primary == settings.failover.primary else {
             throw .notAdded(.changeInProgress, "a primary change is in progress", hint: "Try again when it has finished.")
         }
-        if !takeover.tuning.isEmpty {
-            try await proposer.change { $0.remember(inventory.record(of: takeover.tuning.map(\.name)), of: inventory.facts.serverUUID) }
-        }
+        try await rememberTuning(of: takeover, inventory)
         if role == .copy { try await startSyncing(inventory, admission) }
         // The nodes refuse a held server that has more than they have, as after a FLUSH, one with unchecked GTIDs, and an uncompared
         // one. The copy has ended the reason for that.
@@ -147,7 +148,7 @@ extension ServersAPI: HandoverBackend {
     }
 
     /// What a person should know before the commits of the first server wait for the cluster.
-    private func warnings(_ settings: ClusterSettings) -> [(code: HandoverAnswer.WarningCode, text: String)] {
+    func warnings(_ settings: ClusterSettings) -> [(code: HandoverAnswer.WarningCode, text: String)] {
         let voters = observer.clusterView().membership.members.count { $0.role != .learner }
         let few =
             "the cluster has only \(voters) voting member\(voters == 1 ? "" : "s"), so all commits block while one node is down; use three"
@@ -169,7 +170,7 @@ extension ServersAPI: HandoverBackend {
     }
 
     /// Those transactions of a replica itself whose events show that they change no data.
-    private func harmlessTransactions(among gtids: GTIDSet, at facts: ObservedServer, _ admission: ServerAdmission)
+    func harmlessTransactions(among gtids: GTIDSet, at facts: ObservedServer, _ admission: ServerAdmission)
         async throws(AdminError) -> GTIDSet
     {
         // A copy of the primary has no source yet.
@@ -219,7 +220,7 @@ extension ServersAPI: HandoverBackend {
             hint: "Re-clone it with --clone.")
     }
 
-    private static func covering(_ harmless: GTIDSet) -> [String] {
+    static func covering(_ harmless: GTIDSet) -> [String] {
         harmless.isEmpty ? [] : ["inject empty transactions on the primary for its errant GTIDs, which change no data: \(harmless.brief)"]
     }
 
@@ -262,12 +263,7 @@ extension ServersAPI: HandoverBackend {
         if let primary = settings.failover.openPrimary, serverIDs[primary.name] != nil {
             missing = missing.subtracting(missing.committed(at: primary.serverUUID))
         }
-        let skipped = try await missing.skipped(byServerID: facts.serverID) { (gtid) async throws(AdminError) in
-            do throws(AdminError) { return try await log.locate(.gtid(gtid), after: nil, listing: nil).transaction } catch {
-                guard error.has(.gtidPurged) || error.has(.gtidUnknown) else { throw error }
-                return nil
-            }
-        }
+        let skipped = try await transactions(among: missing, withServerID: facts.serverID)
         guard skipped.isEmpty else {
             throw .notAdded(
                 .lacksTransactions,
@@ -275,6 +271,16 @@ extension ServersAPI: HandoverBackend {
                 hint: copy)
         }
         return harmless
+    }
+
+    /// The transactions of the log that a replica with this `server_id` skips.
+    func transactions(among gtids: GTIDSet, withServerID serverID: UInt32) async throws(AdminError) -> GTIDSet {
+        try await gtids.skipped(byServerID: serverID) { (gtid) async throws(AdminError) in
+            do throws(AdminError) { return try await log.locate(.gtid(gtid), after: nil, listing: nil).transaction } catch {
+                guard error.has(.gtidPurged) || error.has(.gtidUnknown) else { throw error }
+                return nil
+            }
+        }
     }
 
     /// Lets a new server, or a copy, sync each commit. Call this after ``remember(_:_:isCopy:)``, and before the server is registered.
@@ -313,6 +319,12 @@ extension ServersAPI: HandoverBackend {
         }
         var trial = committed.snapshot.state.settings
         if (try? change(&trial)) == nil || trial != committed.snapshot.state.settings { try await proposer.change(change) }
+    }
+
+    /// Notes the variables that a takeover will tune. Call this after ``remember(_:_:isCopy:)``.
+    func rememberTuning(of takeover: Takeover, _ inventory: ServerInventory) async throws(AdminError) {
+        guard !takeover.tuning.isEmpty else { return }
+        try await proposer.change { $0.remember(inventory.record(of: takeover.tuning.map(\.name)), of: inventory.facts.serverUUID) }
     }
 
     /// Registers a copy in one entry with the removal of its predecessor, whose standing and marks end with that.

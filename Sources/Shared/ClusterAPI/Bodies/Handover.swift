@@ -22,6 +22,10 @@ package struct ServerPreparation: RequestParameters, CustomStringConvertible {
     package var issuer: String?
     @Field("If true, nothing is changed, and the response has only new_issuer.")
     package var findIssuer: Bool?
+    @Field(
+        "Whether the servers take over from an upstream that will not be registered. If no server is registered, a dry run lists the "
+            + "obstacles, and any other request makes this server the primary. That requires a read-only upstream.")
+    package var movingIn: Bool?
 
     package init() {}
 
@@ -87,6 +91,8 @@ package struct HandoverAnswer: APIObject {
     package var failure: String?
     @Field("Only with find_issuer: the issuer of the server's certificate if it is not the known one, or none without TLS.", .occasional)
     package var newIssuer: String?
+    @Field("Only with moving_in, while no server is registered: the result of the checks.", .occasional)
+    package var move: MoveAnswer?
 
     package init() {}
 
@@ -94,6 +100,20 @@ package struct HandoverAnswer: APIObject {
     package var warningsBesidesRetention: [String] {
         zip(warningCodes ?? [], warnings).filter { $0.0 != WarningCode.noRetention.rawValue }.map(\.1)
     }
+}
+
+/// Whether a server is ready to take over from an upstream that will not be registered.
+package struct MoveAnswer: APIObject {
+    @Field("Each obstacle at the server, with its remedy.")
+    package var obstacles: [String] = []
+    @Field("The server's server_id. Null if the leader cannot log in.")
+    package var serverID: UInt32?
+    @Field("Each obstacle at the upstream, with its remedy. Empty with as_replica.")
+    package var upstreamObstacles: [String] = []
+    @Field("The upstream's gtid_executed if it is read-only. Null if it is not, and with as_replica.")
+    package var finalGTIDSet: String?
+
+    package init() {}
 }
 
 /// A replica or a tool that reads from a server itself, and not from the nodes.
