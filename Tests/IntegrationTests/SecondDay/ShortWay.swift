@@ -23,10 +23,11 @@ final class ShortWay: JudgedSite {
     ///   - machines: by name, for the servers, nodes and proxies that have a network of their own.
     ///   - members: the number of hosts that `init` gets.
     ///   - programs: the folder with the programs of another release.
+    ///   - isEmpty: whether the servers get no accounts, tables or replication.
     init(
         in folder: TemporaryFolder, servers count: Int = 2, options: [String] = [],
         at place: (space: NetworkNamespace, hosts: [String])? = nil, machines: [String: NamespaceNetwork.Machine] = [:], members: Int = 3,
-        programs: String? = nil, isEncrypting: Bool = false
+        programs: String? = nil, isEncrypting: Bool = false, isEmpty: Bool = false
     ) async throws {
         let space = place?.space
         (self.folder, clientSpace, self.machines) = (folder, space, machines)
@@ -43,6 +44,7 @@ final class ShortWay: JudgedSite {
         for number in 2...count { replicas.append(try await start("db\(number)")) }
         servers = [try await primary] + replicas
         try await succeed("init", "shop", "--nodes", hosts.prefix(members).joined(separator: ","))
+        guard !isEmpty else { return }
         try await servers[0].query(contentsOf: folder.path("shop/user.sql"))
         try await servers[0].execute(
             """
