@@ -12,7 +12,7 @@ import Testing
     private static let first = environment["KINGBUS_FIRST_SEED"].flatMap { UInt64($0) } ?? 1
     private static let count = environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (isLong ? 20_000 : 300)
     /// They have found a fault, or reach rules that the first 300 seeds miss. A run with `KINGBUS_FIRST_SEED=301` prints seeds for such rules.
-    private static let rareSeeds: [UInt64] = [354, 436, 498, 659, 840, 1125, 100_185, 100_356, 100_545, 100_701, 100_807, 101_631]
+    private static let rareSeeds: [UInt64] = [354, 436, 498, 659, 840, 999, 1125, 100_185, 100_356, 100_545, 100_701, 100_807, 101_631]
     /// The number of seeds with which a mutant must be found.
     private static let mutantSeeds: UInt64 = 300
 
@@ -26,7 +26,8 @@ import Testing
         var totals = FailoverSimulation.Totals()
         var violations = 0
         var seedsOfRules: [String: [UInt64]] = [:]
-        let seeds = Set(RegionSeeds.adding(to: Self.first..<Self.first + Self.count)).union(Self.first == 1 ? Self.rareSeeds : []).sorted()
+        let added = Self.first == 1 ? Self.rareSeeds + FailoverSimulation.restoreSeeds.prefix(Int(Self.count / 10)) : []
+        let seeds = Set(RegionSeeds.adding(to: Self.first..<Self.first + Self.count)).union(added).sorted()
         for seed in Self.seed.map({ [$0] }) ?? seeds where violations < 10 {
             let simulation = FailoverSimulation(seed: seed)
             let violation = simulation.run()

@@ -14,6 +14,8 @@ struct Attachment {
     var primary: String?
     /// Whether the user that it logs in as needs TLS, except on loopback.
     var userNeedsTLS: Bool = false
+    /// Whether it gets a ``BorrowedServerID``.
+    var borrowsServerID: Bool = false
 
     /// Whether the server is the primary. It gets the settings for replication, and must not replicate now.
     var isPrimary: Bool { registered != nil && registered?.name == primary }
@@ -110,7 +112,8 @@ struct Attachment {
         }
         let purged = try status.set(status.purgedGTIDSet).subtracting(replica.facts.executed)
         guard purged.isEmpty else {
-            throw refuse("it is missing transactions that the cluster has purged: \(purged)", "re-clone it from another replica first")
+            throw refuse(
+                "it is missing transactions that the cluster has purged: \(purged)", "re-clone it from a server of the same release first")
         }
     }
 
@@ -130,11 +133,12 @@ struct Attachment {
         let own = own(of: unknown)
         guard !own.isEmpty, try isOnlyReplica else {
             return "the cluster may be lagging, or not reading from the primary; check kingbus-ctl status, and run the command again;"
-                + " re-clone the server from another replica only if the primary does not have these transactions either"
+                + " re-clone it from a server of the same release only if the primary does not have these transactions either"
         }
         let advice =
-            "it has the errant transactions \(own); re-clone it from another replica. Alternatively, if these transactions only created"
-            + " accounts, drop the accounts that also exist on the primary, and remove the transactions from gtid_executed: "
+            "it has the errant transactions \(own); re-clone it from a server of the same release. "
+            + "Alternatively, if these transactions only created accounts, drop the accounts that also exist on the primary, "
+            + "and remove the transactions from gtid_executed: "
         // A server that applies transactions soon has more than this set, and would apply them a second time after the reset.
         guard replica.facts.channel?.isApplying != true else {
             let word = ReplicationWords(of: replica.facts.release).replica
@@ -189,7 +193,8 @@ struct Attachment {
         guard !nodes.isEmpty else { return [] }
         let word = ReplicationWords(of: replica.facts.release).replica
         let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(word)"] : []
-        return stop + channel.statements(user: user, password: password) + (getsOnlySettings ? [] : ["START \(word)"])
+        let borrowing = borrowsServerID ? BorrowedServerID.statements(borrowingAt: replica.facts) : []
+        return stop + borrowing + channel.statements(user: user, password: password) + (getsOnlySettings ? [] : ["START \(word)"])
     }
 
     /// What a person should know before the statements are run.

@@ -51,6 +51,9 @@ package final class ServerMonitor: Sendable {
     /// The last response of each server that has ever responded to this node, however old.
     package var lastResponses: [String: Response] { collect(\.response) }
 
+    /// The accounts in the ``lastResponses``.
+    var accounts: [String: ServerAccounts] { collect { $0.response?.facts.accounts } }
+
     /// A hash of each server's rarely changing facts. The leader reports these, and followers with the same hash poll with fewer queries.
     var digests: [String: UInt32] { collect { $0.digest.toReport(respondedAt: $0.respondedAt, at: .now()) } }
 
@@ -126,6 +129,9 @@ package final class ServerMonitor: Sendable {
     func reserve(at name: String) -> ConnectionReserve? { pollers[name]?.reserve }
 
     func pollNow(_ name: String) { pollers[name]?.pollNow() }
+
+    /// Reads a server's complete state over a new connection, and then polls it.
+    func logInNow(_ name: String) { pollers[name]?.logInNow() }
 
     /// Stops all polling, without waiting for the threads.
     func stop() {
