@@ -1,6 +1,6 @@
 import Foundation
 
-/// A release series of MySQL that the tests can run. The raw value is its name in `scripts/mysql-server` and in `KINGBUS_MYSQL`.
+/// A release series of MySQL that the tests can run. The raw value is its name in `KINGBUS_MYSQL`.
 ///
 ///     let primary = try await MySQLServer.start("primary", release: .v80)
 enum MySQLRelease: String, CaseIterable, Comparable, Sendable, CustomStringConvertible {
@@ -9,10 +9,17 @@ enum MySQLRelease: String, CaseIterable, Comparable, Sendable, CustomStringConve
     case v84 = "8.4"
     case newest = "9.7"
 
+    /// The oldest release that failover supports. If `KINGBUS_MYSQL` names it, it is the release of ``v80``.
+    private static let minimum = "8.0.26"
+    private static let chosen = ProcessInfo.processInfo.environment["KINGBUS_MYSQL"] ?? ""
+
     /// The release of all servers and stock programs for which a test does not name one.
     static let `default`: MySQLRelease = {
-        guard let name = ProcessInfo.processInfo.environment["KINGBUS_MYSQL"], !name.isEmpty else { return .newest }
-        guard let release = MySQLRelease(rawValue: name) else { fatalError("KINGBUS_MYSQL is \(name), and must be one of \(allCases)") }
+        if chosen.isEmpty { return .newest }
+        if chosen == minimum { return .v80 }
+        guard let release = MySQLRelease(rawValue: chosen) else {
+            fatalError("KINGBUS_MYSQL is \(chosen), and must be \(minimum) or one of \(allCases)")
+        }
         return release
     }()
 
@@ -20,7 +27,8 @@ enum MySQLRelease: String, CaseIterable, Comparable, Sendable, CustomStringConve
         left.rawValue.compare(right.rawValue, options: .numeric) == .orderedAscending
     }
 
-    var description: String { rawValue }
+    /// Its name in `scripts/mysql-server`.
+    var description: String { self == .v80 && Self.chosen == Self.minimum ? Self.minimum : rawValue }
 
     /// Whether its servers can run here. This installs the release if necessary; without micromamba, only the newest one can be installed.
     ///

@@ -24,7 +24,7 @@ enum RealServers {
     }
 
     private static func prepare(_ release: MySQLRelease) async throws -> String? {
-        let result = try await Command.run("\(Repository.root)/scripts/mysql-server", ["prepare", release.rawValue], within: .seconds(600))
+        let result = try await Command.run("\(Repository.root)/scripts/mysql-server", ["prepare", "\(release)"], within: .seconds(600))
         if result.status == noMicromamba { return nil }
         guard result.status == .code(0) else { throw CommandFailed(description: "MySQL \(release) cannot be prepared: \(result.errors)") }
         return result.text.trimmingCharacters(in: .whitespacesAndNewlines)
