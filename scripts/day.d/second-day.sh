@@ -119,12 +119,12 @@ update_packages() {
     sql db1 "CREATE USER $account"
     for server in db2 db3 db1; do
         if [ "$server" = db1 ]; then
-            inline desk docs/guides/placement.md 'kingbus-ctl -c shop switchover'
+            run desk docs/guides/upgrade-mysql.md "Upgrade the primary" 1 switchover
             wait_for 30 "the clients to follow" grep -qx 'db[23]' "$folder/primary"
         fi
         wait_for 90 "the cluster to be healthy" at_desk 'kingbus-ctl -c shop status'
         has_all "$server"
-        with "s/db2/$server/" run desk docs/guides/placement.md "Upgrade MySQL" 1 'maintenance on'
+        with "s/db2/$server/" run desk docs/guides/upgrade-mysql.md "Upgrade a replica" 1
         # The package stops the server, and starts one with such a file. It waits until that has ended.
         printf "ALTER USER %s IDENTIFIED BY 'of %s';\nSHUTDOWN;\n" "$account" "$server" | write "$server" /tmp/tmp.0123456789
         on "$server" systemctl stop mysql
@@ -138,7 +138,7 @@ update_packages() {
         }
         on "$server" systemctl start mysql
         wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
-        with "s/db2/$server/" run desk docs/guides/placement.md "Upgrade MySQL" 1 'maintenance off'
+        with "s/db2/$server/" run desk docs/guides/upgrade-mysql.md "Upgrade a replica" 3 'maintenance off'
     done
 }
 
