@@ -100,8 +100,8 @@ extension IntegrationTests {
         func tools() async throws {
             // `RepairCommandTests` runs the dialogue with which flashback.md begins.
             let lines =
-                try Self.code(in: "reference/binlog-inspect") + Self.code(in: "guides/audit")
-                + Self.code(in: "reference/flashback-rules")
+                try ManualPage.code(in: "reference/binlog-inspect") + ManualPage.code(in: "guides/audit")
+                + ManualPage.code(in: "reference/flashback-rules")
             let commands = lines.map { $0.components(separatedBy: "  #")[0].trimmingCharacters(in: .whitespaces) }
             // A command that is new in a page, or was changed there, needs its example above.
             try #require(commands == Self.examples.map(\.command))
@@ -118,20 +118,6 @@ extension IntegrationTests {
                 #expect(example.omits.filter { text.contains($0) } == [], "\(line)\n\(text)")
                 if let count = example.leaves { #expect(try await scene.orderCount() == count, "\(line)\n\(result.errors)") }
             }
-        }
-
-        /// The lines of a page's indented code blocks. Blocks between fences are samples of the output.
-        private static func code(in page: String) throws -> [String] {
-            var isFenced = false
-            var lines: [String] = []
-            for line in try String(contentsOfFile: "\(Repository.root)/docs/\(page).md", encoding: .utf8).split(separator: "\n") {
-                if line.hasPrefix("```") {
-                    isFenced.toggle()
-                } else if !isFenced, line.hasPrefix("    ") {
-                    lines.append(String(line.dropFirst(4)))
-                }
-            }
-            return lines
         }
 
         @Test("the manifest in library.md uses a product of this package")

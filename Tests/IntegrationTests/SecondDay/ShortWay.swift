@@ -18,13 +18,14 @@ final class ShortWay: JudgedSite {
     private let processes = Mutex<[String: ChildProcess]>([:])
 
     /// - Parameters:
+    ///   - release: of all servers.
     ///   - options: for all servers.
     ///   - place: another network for everything, and the nodes' addresses there.
     ///   - machines: by name, for the servers, nodes and proxies that have a network of their own.
     ///   - members: the number of hosts that `init` gets.
     ///   - programs: the folder with the programs of another release.
     init(
-        in folder: TemporaryFolder, servers count: Int = 2, options: [String] = [],
+        in folder: TemporaryFolder, servers count: Int = 2, release: MySQLRelease = .default, options: [String] = [],
         at place: (space: NetworkNamespace, hosts: [String])? = nil, machines: [String: NamespaceNetwork.Machine] = [:], members: Int = 3,
         programs: String? = nil, isEncrypting: Bool = false
     ) async throws {
@@ -36,7 +37,7 @@ final class ShortWay: JudgedSite {
         @Sendable func start(_ name: String) async throws -> MySQLServer {
             let encryption = isEncrypting ? Site.encryptingOptions(keyring: folder.path("\(name).keyring")) : []
             let all = Site.plainOptions + options + encryption + (machines[name] == nil ? [] : ["--bind-address=*"])
-            return try await .start(name, release: isEncrypting ? .v80 : .default, options: all, in: machines[name]?.space ?? space)
+            return try await .start(name, release: isEncrypting ? .v80 : release, options: all, in: machines[name]?.space ?? space)
         }
         async let primary = start("db1")
         var replicas: [MySQLServer] = []
@@ -116,12 +117,17 @@ final class ShortWay: JudgedSite {
     @discardableResult
     func follow(_ text: String) async throws -> String {
         let line = try #require(text.matches(of: /run: (kingbus-ctl .*)/).last?.1, "\(text)")
-        let programs = URL(filePath: try Repository.program("kingbus-ctl")).deletingLastPathComponent().path
-        let result = try await Command.run(
-            "/usr/bin/env", ["-C", folder.path("."), "/bin/sh", "-c", String(line)],
-            environment: ["XDG_CONFIG_HOME": folder.path("ann"), "MYSQL_PWD": nil, "PATH": programs], within: .seconds(600))
+        let result = try await shell(String(line))
         try #require(result.status == .code(0), "\(line): \(result.text)\(result.errors)")
         return result.text + result.errors
+    }
+
+    /// Gives a line to the operator's shell, which finds only the programs of Kingbus.
+    func shell(_ line: String) async throws -> CommandResult {
+        let programs = URL(filePath: try Repository.program("kingbus-ctl")).deletingLastPathComponent().path
+        return try await Command.run(
+            "/usr/bin/env", ["-C", folder.path("."), "/bin/sh", "-c", line],
+            environment: ["XDG_CONFIG_HOME": folder.path("ann"), "MYSQL_PWD": nil, "PATH": programs], within: .seconds(600))
     }
 
     /// - Parameter bundle: by default that of the machine's node.

@@ -12,13 +12,19 @@ final class MySQLServer: Sendable {
     let name: String
     let port: Int
     let folder: TemporaryFolder
-    let release: MySQLRelease
     /// Where it runs, if it has a network of its own.
     let space: NetworkNamespace?
     /// Nil unless its power can be cut.
     let disk: LoopDisk?
     private let process: Mutex<ChildProcess?>
     private let startOptions: Mutex<[String]>
+    private let installed: Mutex<MySQLRelease>
+
+    /// Change it only while the server is stopped. At its next start, MySQL upgrades the data directory.
+    var release: MySQLRelease {
+        get { installed.withLock { $0 } }
+        set { installed.withLock { $0 = newValue } }
+    }
 
     /// The options of mysqld for its next start. A change does not affect a server that runs, like a change of its my.cnf.
     var options: [String] {
@@ -69,7 +75,7 @@ final class MySQLServer: Sendable {
         let folder = try TemporaryFolder(name)
         disk = hasDisk ? try await LoopDisk(in: folder) : nil
         self.name = name
-        self.release = release
+        installed = Mutex(release)
         startOptions = Mutex(options)
         self.space = space
         port = FreePort.next()
