@@ -3,6 +3,7 @@ import LogFormat
 import Logging
 import MySQLClient
 import NIOCore
+import NodeConsensus
 import NodeUpstream
 import Synchronization
 

@@ -22,7 +22,7 @@ extension ApplyPlan {
         let upstreams = try await client.call(API.upstream).urls.compactMap { try? MySQLURL(parsing: $0).address }
         guard !upstreams.contains(where: listed.contains) else { return false }
         var servers: [PlannedServer] = []
-        for var (addition, passwordFile) in Self.orderOfMove(wanted) {
+        for case (var addition, let passwordFile) in Self.orderOfMove(wanted) {
             guard let url = try? MySQLURL(parsing: addition.url).completed(by: tls.servers) else { continue }
             let path = passwordFile ?? file.access.passwordFile
             let password = try await password(in: path, of: url.user, at: addition.name, isNeeded: true)

@@ -1,5 +1,6 @@
 import Common
 import MySQLClient
+import NodeBase
 import NodeFailover
 
 /// Decides whether replicas of the nodes can take over from an *outside primary*: an upstream that will not be registered, such as a
