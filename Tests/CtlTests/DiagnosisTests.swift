@@ -153,8 +153,9 @@ import Testing
         var server = server()
         server.grants = Grants(["GRANT PROCESS ON *.* TO `kingbus`@`%`"])
         let found = Diagnosis(of: server, forFailover: true).findings
-        #expect(found.flatMap(\.sql).contains("GRANT RELOAD ON *.* TO `kingbus`@`%`"))
-        #expect(!found.flatMap(\.sql).contains { $0.contains("TRANSACTION_GTID_TAG") })
+        let statements = found.compactMap(\.sql).joined()
+        #expect(statements.contains("GRANT RELOAD ON *.* TO `kingbus`@`%`"))
+        #expect(!statements.contains("TRANSACTION_GTID_TAG"))
         #expect(found.contains { $0.remark?.contains("GRANT TRANSACTION_GTID_TAG") == true })
     }
 
