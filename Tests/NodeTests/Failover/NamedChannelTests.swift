@@ -39,7 +39,8 @@ import Testing
             view["db2"].facts?.channels.append(ServerSamples.namedChannel(isRunning: true))
         })
         #expect(afterMove.isEmpty)
-        #expect(alerts(seen: { $0["db1"].facts?.channels = [ReplicationChannel()] }).isEmpty)
+        let withoutName = alerts(seen: { $0["db1"].facts?.channels = [ReplicationChannel()] })
+        #expect(withoutName.isEmpty)
         #expect(alerts({ _ = $0.unregister("db1") }, seen: { $0["db1"].facts = nil }).isEmpty)
     }
 
