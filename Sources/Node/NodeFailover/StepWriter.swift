@@ -123,6 +123,7 @@ final class StepWriter: Sendable {
         case .promote(let name): logger.notice("\(name) is the primary", metadata: metadata)
         case .events(let events): logger.info("recorded \(events.names.count) scheduled events for the next primary", metadata: metadata)
         case .usersSeen(let users): logger.info("recorded \(users.count) users with an optional authentication plugin", metadata: metadata)
+        case .imports(let channels): logger.info("recorded \(channels.count) named replication channels", metadata: metadata)
         case .bypasses(let bypasses):
             logger.warning("a bypass has \(bypasses.allSatisfy { $0.step == .ended } ? "ended" : "started")", metadata: metadata)
         case .durability(let name, _, .suspect): logger.error("\(name) is suspect: \(Durability.suspicion)", metadata: metadata)
@@ -157,6 +158,7 @@ extension FailoverDecision.Change {
         case .unbar: "trusted"
         case .events: "events"
         case .usersSeen: "logins"
+        case .imports: "imports"
         case .durability: "durability"
         case .filtered, .discardComparison: "rows"
         case .bypasses: "bypass"

@@ -450,6 +450,8 @@ final class SimulatedServer {
         case .installPlugin:
             if lacksPlugin, refusesPlugin { return .init(failure: ServerTaskError(reason: "no file", refusal: ErrorCode(rawValue: 13145))) }
             lacksPlugin = false
+        // The simulated servers have no named channels.
+        case .stopImports, .disableImports, .startImports: break
         case .restorePrimary: lacksSavedSetting = false
         case .resetChannel: hasPosition = false
         case .enableEvents: hasEnabledEvent = true

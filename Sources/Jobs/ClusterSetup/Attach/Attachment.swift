@@ -26,6 +26,12 @@ struct Attachment {
         return isPrimary || registered.map { $0.standing != .member } == true && !hasSettings
     }
 
+    /// Whether the cluster reads from the server. A former upstream lists the cluster among its replicas for a few more seconds.
+    var isUpstream: Bool {
+        let readsOther = status.upstream.state == .running && status.upstream.serverUUID.map { $0 != replica.facts.serverUUID } == true
+        return replica.replicas.contains(status.serverUUID ?? "") && !readsOther
+    }
+
     /// The cluster's transactions.
     var executed: GTIDSet { get throws(ToolError) { try status.set(status.executedGTIDSet) } }
 
@@ -66,7 +72,8 @@ struct Attachment {
                 "\(other) has the same server_id \(replica.facts.serverID), and a replica silently skips events with its own server_id",
                 replica.facts.newServerID.hint(at: "the server that you are attaching"))
         }
-        if let channel = replica.facts.channels.first(where: { !$0.name.isEmpty })?.name {
+        // A registered server may need new settings to rejoin, and an alert reports its named channels.
+        if registered == nil, let channel = replica.facts.namedChannels.first?.name {
             let word = ReplicationWords(of: replica.facts.release).replica
             throw refuse(
                 "it has the replication channel '\(channel)', and only the default channel can be attached",
@@ -84,7 +91,7 @@ struct Attachment {
                     "kingbus-ctl servers list shows what the rejoin is waiting for")
             }
         }
-        guard !replica.replicas.contains(status.serverUUID ?? "") else {
+        guard !isUpstream else {
             throw refuse(
                 "it is the cluster's upstream",
                 "switch the cluster to another server first: kingbus-ctl upstream switch URL; if this server should become a replica"
@@ -159,7 +166,8 @@ struct Attachment {
     /// The statement that lets the replica continue as before if one of ``statements(user:password:)`` fails; nil if nothing ran.
     var resumption: String? {
         guard !isPrimary, !replica.runningThreads.isEmpty else { return nil }
-        return "START \(ReplicationWords(of: replica.facts.release).replica) \(replica.runningThreads.joined(separator: ", "))"
+        let word = ReplicationWords(of: replica.facts.release).replica
+        return replica.facts.onDefaultChannel("START \(word) \(replica.runningThreads.joined(separator: ", "))")
     }
 
     var nodes: [HostPort] { status.mysqlPorts }
@@ -176,7 +184,7 @@ struct Attachment {
     private var channel: NodeChannel { NodeChannel(of: replica, nodes: nodes, tls: tls) }
 
     /// The statement that switches TLS on.
-    private var tlsStatement: String { ReplicationWords(of: replica.facts.release).changeSource(["SSL=1"]) }
+    private var tlsStatement: String { replica.facts.onDefaultChannel(ReplicationWords(of: replica.facts.release).changeSource(["SSL=1"])) }
 
     /// The statements that attach it, without semicolons.
     ///
@@ -186,9 +194,10 @@ struct Attachment {
     func statements(user: String, password: String?) -> [String] {
         guard !nodes.isEmpty else { return [] }
         let word = ReplicationWords(of: replica.facts.release).replica
-        let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(word)"] : []
+        let stop = replica.facts.channel != nil && !isPrimary ? [replica.facts.onDefaultChannel("STOP \(word)")] : []
         let borrowing = borrowsServerID ? BorrowedServerID.statements(borrowingAt: replica.facts) : []
-        return stop + borrowing + channel.statements(user: user, password: password) + (getsOnlySettings ? [] : ["START \(word)"])
+        return stop + borrowing + channel.statements(user: user, password: password)
+            + (getsOnlySettings ? [] : [replica.facts.onDefaultChannel("START \(word)")])
     }
 
     /// What a person should know before the statements are run.

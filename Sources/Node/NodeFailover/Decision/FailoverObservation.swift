@@ -58,6 +58,7 @@ extension FailoverDecision.View {
         storesRows = seen.settings.featureLevel >= .nine
         storesLogins = seen.settings.featureLevel >= .nine
         isOrderChecked = seen.settings.featureLevel >= .nine
+        storesImports = seen.settings.featureLevel >= .nine
         address = seen.address
         now = seen.now
         isReadingBinlog = seen.dump.isReading
