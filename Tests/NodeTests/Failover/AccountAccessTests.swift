@@ -103,6 +103,13 @@ enum AccountSamples {
         #expect(overview.answer.servers.map { $0.problems.contains { $0.contains("ON mysql.user TO") } } == [true, false, false])
     }
 
+    @Test func `a login is no sign of an account that the server refuses, because another account has that user name`() {
+        let overview = ServerSamples.overview(seen: { view in
+            for name in ServerSamples.names { view[name].lastAccounts = AccountSamples.accounts(isActive: false, isSeen: true) }
+        })
+        #expect(overview.alerts.isEmpty && overview.decision.trackLogins == nil)
+    }
+
     @Test func `a login over the socket is no sign of an application`() {
         let root = ServerAccounts.Account(user: "root", host: "localhost", plugin: "auth_socket")
         #expect(ServerAccounts(activePlugins: ["auth_socket"], unlocked: [root], loggedIn: ["root"]).usersSeen.isEmpty)
@@ -111,7 +118,7 @@ enum AccountSamples {
     @Test func `the log has a limited number of names, and they do not change with each new login`() {
         let users = (100..<300).map { "u\($0)" }
         let accounts = ServerAccounts(
-            activePlugins: [], unlocked: users.map { ServerAccounts.Account(user: $0, host: "%", plugin: "p") }, loggedIn: Set(users))
+            activePlugins: ["p"], unlocked: users.map { ServerAccounts.Account(user: $0, host: "%", plugin: "p") }, loggedIn: Set(users))
         func record(after recorded: [String]) -> [String] {
             let settings = ServerSamples.settings { $0.failover.usersSeen = recorded }
             return AccountAccess(settings: settings.failover, accounts: ["db1": accounts]).usersToRecord
