@@ -153,7 +153,7 @@ import Testing
         var server = server()
         server.grants = Grants(["GRANT PROCESS ON *.* TO `kingbus`@`%`"])
         let found = Diagnosis(of: server, forFailover: true).findings
-        let statements = found.compactMap(\.sql).joined()
+        let statements = found.map { $0.sql.joined(separator: "\n") }.joined(separator: "\n")
         #expect(statements.contains("GRANT RELOAD ON *.* TO `kingbus`@`%`"))
         #expect(!statements.contains("TRANSACTION_GTID_TAG"))
         #expect(found.contains { $0.remark?.contains("GRANT TRANSACTION_GTID_TAG") == true })
