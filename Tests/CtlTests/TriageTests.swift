@@ -101,6 +101,8 @@ import Testing
         ),
         ("server_login:db1 primary_login:db1", .running, ["server_login", "primary_login"], .possible),
         ("server_login:db1", .running, ["server_login"], .unknown),
+        ("server_accounts:db1", .running, ["server_accounts"], .unknown),
+        ("server_accounts:db2", .running, ["server_accounts"], .possible),
         ("primary_closed:db1 server_suspect:db1", .running, ["primary_closed", "server_suspect"], .stopped),
         ("server_suspect:db1 primary_stuck:db1", .running, ["primary_stuck", "server_suspect"], .stopped),
         ("recovery_waits:cluster primary_gone:db1 server_behind:db2", .stopped, ["recovery_waits"], .unknown),

@@ -51,7 +51,8 @@ extension Triage {
         if !isStoring, !has([.bypass]) { return has([.primarySemiSync]) ? .unknown : .stopped }
         // The primary commits, but its clients may not get there.
         let mayBeFull = status.alerts.contains { $0.has(.serverLogin) && $0.subject == primary.name } && !has([.primaryLogin])
-        return mayBeFull || has([.primaryIsolated, .proxySilent, .proxyRefused]) ? .unknown : .possible
+        let locksOut = status.alerts.contains { $0.has(.serverAccounts) && $0.subject == primary.name }
+        return mayBeFull || locksOut || has([.primaryIsolated, .proxySilent, .proxyRefused]) ? .unknown : .possible
     }
 
     /// One cause for the alerts that have the same code and advice.
