@@ -57,10 +57,12 @@ extension IntegrationTests {
             try await site.settleServers()
 
             // An account without a login costs no readers, and a switchover only warns.
-            try await site["db1"].execute("ALTER USER report IDENTIFIED WITH caching_sha2_password BY ''")
+            try await site["db1"].execute("ALTER USER report IDENTIFIED WITH caching_sha2_password BY 'secret'")
             try await Self.waitForAlert("server_accounts", with: "'unused'@'%'; none of them has been seen to log in", in: site)
             try await Self.waitForReaders(true, to: "db2", in: site)
-            _ = try await replica.query("SELECT 1", as: "report")
+            try await Command.succeed(
+                try await RealServers.program("mysql", of: .v84),
+                ["--host=127.0.0.1", "--port=\(replica.port)", "--user=report", "--execute=DO 1"], environment: ["MYSQL_PWD": "secret"])
             try await eventually("a warning") {
                 let plan = try await site.cluster.tryControl(["switchover", "--dry-run"])
                 return plan.status == .code(0) && plan.errors.contains("db2 locks out accounts")
