@@ -35,13 +35,14 @@ extension ServerOverview {
         return " To switch over to \(name), first convert or drop the accounts that it locks out, as kingbus-ctl status shows."
     }
 
-    /// A sentence with a trailing space for an applier that has stopped at a statement about an account whose plugin is inactive; otherwise
-    /// empty. The server then needs no new data.
-    func pluginAdvice(for server: RegisteredServer, _ facts: ObservedServer) -> String {
+    /// The hint for an applier that has stopped at a statement about an account whose plugin can be activated; otherwise nil. The server
+    /// then needs no new data.
+    func pluginHint(for server: RegisteredServer, _ facts: ObservedServer) -> String? {
         guard facts.channel?.lacksPlugin == true,
             let activation = Self.activation(of: decision.accountAccess.missingPlugins(at: server.name), at: server.name, facts)
-        else { return "" }
-        return "To avoid a re-clone, \(activation). "
+        else { return nil }
+        return
+            "\(activation.prefix(1).uppercased())\(activation.dropFirst()). If the applier stays stopped, run START REPLICA on that server."
     }
 
     /// How to activate the plugins, as the end of a sentence; nil if there are none, or if the server's release no longer has one of them.

@@ -72,7 +72,7 @@ extension ServerOverview {
         guard channel.isConnected, channel.isApplying else {
             let hint =
                 if !channel.applierError.isEmpty {
-                    pluginAdvice(for: server, facts) + Remedy(needsCopy: true).hint(at: name)
+                    pluginHint(for: server, facts) ?? Remedy(needsCopy: true).hint(at: name)
                         + " Or fix the cause on that server and run START REPLICA."
                 } else if channel.isRefused {
                     Self.attachHint(server)
@@ -118,7 +118,7 @@ extension ServerOverview {
         let kill = failure.isEmpty || isFenced ? "" : Self.killAdvice(server)
         let hint =
             if needsCopy {
-                pluginAdvice(for: server, facts) + Remedy(needsCopy: true).hint(at: server.name)
+                pluginHint(for: server, facts) ?? Remedy(needsCopy: true).hint(at: server.name)
             } else if mayBeCured {
                 Remedy(["START REPLICA SQL_THREAD"]).hint(at: server.name) + " If the applier stops again, re-clone the server."
             } else if let alert = facts.channel.flatMap(replicationTLSAlert) {

@@ -484,7 +484,7 @@ extension Requirement {
         Requirement(
             name: "authentication plugin", wanted: "caching_sha2_password, from MySQL 8.0 on",
             levels: [.upstream: .advice, .primary: .advice],
-            meaning: "After an upgrade to MySQL 8.4, an account with mysql_native_password cannot log in.", reads: []
+            meaning: "Accounts with mysql_native_password cannot log in to MySQL 9, or to MySQL 8.4 with its default settings.", reads: []
         ) { facts in
             // The remedy is only a remark, because a script that ran the statement would replace the password.
             func finding(_ problem: String, _ account: String) -> [Finding] {
