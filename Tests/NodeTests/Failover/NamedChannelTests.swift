@@ -6,6 +6,7 @@ import MySQLWire
 import Testing
 
 @testable import NodeFailover
+@testable import NodeOperations
 @testable import NodeStatus
 
 /// The alerts and statements for named replication channels. Scenarios/channels.txt has the leader's decisions.
@@ -62,6 +63,14 @@ import Testing
         let statements = changes + facts.obstacles.filter { $0.name == "SOURCE_DELAY" }.flatMap(\.remedy.statements)
         #expect(statements.count == 4 && statements.allSatisfy { $0.hasSuffix(" FOR CHANNEL ''") })
         #expect(!facts.findings.contains { $0.name == "channels" })
+    }
+
+    @Test func `imported transactions are not trimmed from a binlog`() throws {
+        var settings = ServerSamples.settings(ServerSamples.replace)
+        let errant = ServerSamples.set("db1:11,00000000-0000-0000-0000-0000000000ff:1")
+        #expect(throws: (any Error).self) { try settings.trim("db1", to: errant, earlier: GTIDSet()) }
+        #expect(settings.failover["db1"]?.surplus == GTIDSet())
+        try settings.trim("db1", to: ServerSamples.set("db1:11"), earlier: GTIDSet())
     }
 
     /// Otherwise the leader would reset the channel of a restarted primary without end.

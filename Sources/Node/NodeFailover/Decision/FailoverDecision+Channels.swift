@@ -45,9 +45,14 @@ extension FailoverDecision {
         // With a reason, an operator has accepted the rollback with `servers rejoin`.
         let mayWait = server.standing == .left || server.standing == .fenced && server.reason.isEmpty
         guard mayWait, !facts.namedChannels.isEmpty else { return GTIDSet() }
-        let errant = facts.executed.subtracting(view.log).subtracting(rolledBackGTIDs(at: server, facts))
-        let ownSources = view.settings.servers.map(\.serverUUID) + ["\(ErrantRollback.ownSource)"]
-        return ownSources.reduce(errant) { $0.subtracting(errant.committed(at: $1)) }
+        return view.settings.imported(among: facts.executed.subtracting(view.log).subtracting(rolledBackGTIDs(at: server, facts)))
+    }
+}
+
+extension FailoverSettings {
+    /// The transactions that neither a registered server nor a rollback has committed first.
+    package func imported(among gtids: GTIDSet) -> GTIDSet {
+        (servers.map(\.serverUUID) + ["\(ErrantRollback.ownSource)"]).reduce(gtids) { $0.subtracting(gtids.committed(at: $1)) }
     }
 }
 

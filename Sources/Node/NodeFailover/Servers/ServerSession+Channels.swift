@@ -33,8 +33,8 @@ extension ServerSession {
         }
     }
 
-    /// The refusals to change a channel after a crash: its parallel appliers used binlog positions (ER_MTA_CHANGE_SOURCE_CANT_RUN_WITH_GAPS),
-    /// or its metadata or relay log is damaged (ER_CONNECTION_METADATA, ER_RELAY_LOG_INIT, ER_REPLICA_…_METADATA_INIT_REPOSITORY).
+    /// The refusals to change a channel after a crash. With 1802, its parallel appliers have used binlog positions. With the others, its
+    /// metadata or its relay log is damaged.
     private static let needsReset: Set<UInt16> = [1802, 1201, 1380, 1871, 1872]
 
     /// Deletes the named channels that a clone has copied from its donor. Without the RELOAD privilege, they are only disabled.

@@ -279,6 +279,10 @@ extension ClusterSettings {
         guard earlier.isEmpty else {
             throw refuse("an earlier binlog file also contains errant transactions: \(earlier.brief)")
         }
+        // The primary would commit empty transactions with these GTIDs, and skip the real ones when the import continues there.
+        if case let imported = failover.imported(among: errant), !imported.isEmpty {
+            throw refuse("it has imported transactions that the primary lacks: \(imported.brief)")
+        }
         if !errant.isEmpty { _ = setStanding(.left, of: name, surplus: errant) }
     }
 }
