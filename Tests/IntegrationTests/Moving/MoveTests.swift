@@ -64,7 +64,7 @@ extension IntegrationTests {
                 [
                     "127.0.0.1:\(source.port): it is a replica of", "db1: the semi-sync plugin is not installed",
                     "db1: the Kingbus account is missing PROCESS. Run on that server: SET sql_log_bin = 0;",
-                    "db2: it also replicates on the channel 'reports'", "db2: replica_exec_mode is IDEMPOTENT",
+                    "db2: it also has the stopped channel 'reports'", "db2: replica_exec_mode is IDEMPOTENT",
                     "db2: its replication has not been tested with the tls settings", "db2: its replication is not running",
                     "db2: it has the same server_id as db1", "Run user.sql on it",
                 ])

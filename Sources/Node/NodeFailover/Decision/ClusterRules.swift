@@ -1,7 +1,7 @@
 import LogFormat
 import MySQLClient
 
-/// The first list of the ``FailoverDecision``. Its first seven rules also apply during maintenance. The others end a maintenance, or limit
+/// The first list of the ``FailoverDecision``. Its first eight rules also apply during maintenance. The others end a maintenance, or limit
 /// what Kingbus does during one. If no rule applies, ``StepRules`` decide.
 struct ClusterRules: RuleList {
     static let rules: [Rule<Self>] = [

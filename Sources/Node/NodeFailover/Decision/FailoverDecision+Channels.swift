@@ -61,10 +61,10 @@ extension ServerRuleList {
     var stopImports: Action? { facts.channels.contains(where: \.isImporting) ? perform(.stopImports) : nil }
 
     /// A former primary would start its named channels at its next start as a replica. While it may still become the primary again, they
-    /// are only stopped, so that ``resumeImports`` can start them.
+    /// are only stopped, so that ``resumeImports`` can start them. It must not become a replica meanwhile, and has nothing to replicate.
     var disableImports: Action? {
         guard !facts.namedChannels.allSatisfy(\.isDisabled) else { return nil }
-        return decision.mayReturn(server, facts) ? stopImports : perform(.disableImports)
+        return decision.mayReturn(server, facts) ? stopImports ?? .idle : perform(.disableImports)
     }
 
     /// The primary has restarted, or a switchover has failed. A disabled channel is left to an operator: if it uses binlog positions, its
