@@ -100,6 +100,7 @@ private struct Scenario {
             let channel = ServerSamples.namedChannel(isRunning: predicate == "imports", isDisabled: predicate.contains("disabled"))
             facts.channels = [facts.channels[0]] + (predicate == "has no named channel" ? [] : [channel])
             facts.checkRequirements()
+        case "has stopped the applier of its named channel": facts.channels[1].isApplying = false
         case "has restarted":
             (facts.isReadOnly, facts.waitsForACK, facts.isOffline, facts.channels) = (true, false, false, [ReplicationChannel()])
         case "is offline", "is online": facts.isOffline = last == "offline"

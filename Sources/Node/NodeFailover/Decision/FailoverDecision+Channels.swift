@@ -24,8 +24,9 @@ extension FailoverDecision {
         // A primary starts with `skip_replica_start`. Only at a primary in normal operation is a stop the operator's decision.
         let isStopForced = !isPrimary || view.settings.primary?.step == .leaving || facts.isYetToBeMadeWritable
         return facts.namedChannels.compactMap { channel -> ImportChannel? in
-            let runs = isPrimary && channel.isImporting
             let wasRunning = recorded.contains { $0.name == channel.name && ($0.isInterrupted || isStopForced) }
+            // A STOP REPLICA that is killed while it waits for a large transaction stops only the applier.
+            let runs = isPrimary && channel.isImporting && (channel.isReceiving && channel.isApplying || !wasRunning)
             guard runs || wasRunning || channel.isDisabled else { return nil }
             return ImportChannel(server: name, name: channel.name, source: "\(channel.source)", isInterrupted: !runs)
         }
@@ -71,7 +72,9 @@ extension ServerRuleList {
     /// position is wrong after another primary has imported.
     var resumeImports: Action? {
         let interrupted = view.settings.importChannels.filter { $0.server == name && $0.isInterrupted }.map(\.name)
-        let stopped = facts.namedChannels.filter { interrupted.contains($0.name) && !$0.isRunning && !$0.isDisabled && $0.error.isEmpty }
+        let stopped = facts.namedChannels.filter {
+            interrupted.contains($0.name) && !($0.isReceiving && $0.isApplying) && !$0.isDisabled && $0.error.isEmpty
+        }
         return stopped.isEmpty || facts.isReadOnly ? nil : perform(.startImports(stopped.map(\.name)))
     }
 }
