@@ -82,7 +82,13 @@ extension IntegrationTests {
             try await db1.start()
             try await site["db2"].waitToApply(try await outside.executedGTIDSet())
 
-            let writer = Task { while !Task.isCancelled { try await outside.insertRows(5) } }
+            // With a backlog, the imported events would be old, and db2 would seem to lag.
+            let writer = Task {
+                while !Task.isCancelled {
+                    try await outside.insertRows(1)
+                    try await site["db2"].execute("DO WAIT_FOR_EXECUTED_GTID_SET('\(try await outside.executedGTIDSet())', 1)")
+                }
+            }
             defer { writer.cancel() }
             try await site.change(to: "db2")
             writer.cancel()
