@@ -24,8 +24,9 @@ extension FailoverDecision {
         // A primary starts with `skip_replica_start`. Only at a primary in normal operation is a stop the operator's decision.
         let isStopForced = !isPrimary || view.settings.primary?.step == .leaving || facts.isYetToBeMadeWritable
         return facts.namedChannels.compactMap { channel -> ImportChannel? in
-            let runs = isPrimary && channel.isImporting
             let wasRunning = recorded.contains { $0.name == channel.name && ($0.isInterrupted || isStopForced) }
+            // A STOP REPLICA that is killed while it waits for a large transaction stops only the applier.
+            let runs = isPrimary && channel.isImporting && (channel.isReceiving && channel.isApplying || !wasRunning)
             guard runs || wasRunning || channel.isDisabled else { return nil }
             return ImportChannel(server: name, name: channel.name, source: "\(channel.source)", isInterrupted: !runs)
         }
@@ -45,9 +46,14 @@ extension FailoverDecision {
         // With a reason, an operator has accepted the rollback with `servers rejoin`.
         let mayWait = server.standing == .left || server.standing == .fenced && server.reason.isEmpty
         guard mayWait, !facts.namedChannels.isEmpty else { return GTIDSet() }
-        let errant = facts.executed.subtracting(view.log).subtracting(rolledBackGTIDs(at: server, facts))
-        let ownSources = view.settings.servers.map(\.serverUUID) + ["\(ErrantRollback.ownSource)"]
-        return ownSources.reduce(errant) { $0.subtracting(errant.committed(at: $1)) }
+        return view.settings.imported(among: facts.executed.subtracting(view.log).subtracting(rolledBackGTIDs(at: server, facts)))
+    }
+}
+
+extension FailoverSettings {
+    /// The transactions that neither a registered server nor a rollback has committed first.
+    package func imported(among gtids: GTIDSet) -> GTIDSet {
+        (servers.map(\.serverUUID) + ["\(ErrantRollback.ownSource)"]).reduce(gtids) { $0.subtracting(gtids.committed(at: $1)) }
     }
 }
 
@@ -56,17 +62,19 @@ extension ServerRuleList {
     var stopImports: Action? { facts.channels.contains(where: \.isImporting) ? perform(.stopImports) : nil }
 
     /// A former primary would start its named channels at its next start as a replica. While it may still become the primary again, they
-    /// are only stopped, so that ``resumeImports`` can start them.
+    /// are only stopped, so that ``resumeImports`` can start them. It must not become a replica meanwhile, and has nothing to replicate.
     var disableImports: Action? {
         guard !facts.namedChannels.allSatisfy(\.isDisabled) else { return nil }
-        return decision.mayReturn(server, facts) ? stopImports : perform(.disableImports)
+        return decision.mayReturn(server, facts) ? stopImports ?? .idle : perform(.disableImports)
     }
 
     /// The primary has restarted, or a switchover has failed. A disabled channel is left to an operator: if it uses binlog positions, its
     /// position is wrong after another primary has imported.
     var resumeImports: Action? {
         let interrupted = view.settings.importChannels.filter { $0.server == name && $0.isInterrupted }.map(\.name)
-        let stopped = facts.namedChannels.filter { interrupted.contains($0.name) && !$0.isRunning && !$0.isDisabled && $0.error.isEmpty }
+        let stopped = facts.namedChannels.filter {
+            interrupted.contains($0.name) && !($0.isReceiving && $0.isApplying) && !$0.isDisabled && $0.error.isEmpty
+        }
         return stopped.isEmpty || facts.isReadOnly ? nil : perform(.startImports(stopped.map(\.name)))
     }
 }
