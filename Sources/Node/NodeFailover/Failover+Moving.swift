@@ -22,7 +22,7 @@ extension Failover {
                 try session.run("SET GLOBAL \(try session.semiSyncNames()(Requirement.semiSyncSwitch)) = OFF")
             }
             let replica = try session.replica()
-            try session.runTogether(["STOP REPLICA"] + (login?.statements(at: replica) ?? []))
+            try session.runTogether([DefaultChannel.stop] + (login?.statements(at: replica) ?? []))
             return try session.gtidSet("gtid_executed")
         }
     }
@@ -30,7 +30,7 @@ extension Failover {
     /// Lets the server replicate again, also after a restart, because it has not become the primary.
     package func resumeReplication(at server: RegisteredServer) async throws(NodeError) {
         try await withLockedSession(server) { (session) throws(ServerTaskError) in
-            try session.runTogether(["RESET PERSIST IF EXISTS skip_replica_start", "START REPLICA"])
+            try session.runTogether(["RESET PERSIST IF EXISTS skip_replica_start", DefaultChannel.start])
         }
     }
 }

@@ -28,7 +28,8 @@ struct ApplyCommand: CtlCommand {
             For --dry-run, the read token is sufficient.
 
             If no server is registered and the cluster reads from a primary that is not in the file, the listed servers take over from it. \
-            That primary must be read-only by then; until it is, --dry-run lists all obstacles. See move-in.md in the manual.
+            That primary must be read-only by then; until it is, --dry-run with the admin token lists all obstacles. \
+            See move-in.md in the manual.
 
             See cluster-file.md in the manual for all keys. After apply, you can select the cluster with -c shop.
 

@@ -64,7 +64,7 @@ extension IntegrationTests {
                 [
                     "127.0.0.1:\(source.port): it is a replica of", "db1: the semi-sync plugin is not installed",
                     "db1: the Kingbus account is missing PROCESS. Run on that server: SET sql_log_bin = 0;",
-                    "db2: it also replicates on the channel 'reports'", "db2: replica_exec_mode is IDEMPOTENT",
+                    "db2: it also has the stopped channel 'reports'", "db2: replica_exec_mode is IDEMPOTENT",
                     "db2: its replication has not been tested with the tls settings", "db2: its replication is not running",
                     "db2: it has the same server_id as db1", "Run user.sql on it",
                 ])
@@ -111,7 +111,11 @@ extension IntegrationTests {
             // The last statement is what a leader leaves behind if it dies during the cut-over.
             try await db1.waitToApply(try await source.executedGTIDSet())
             try await db1.execute("STOP REPLICA")
-            try await site.way.succeed("apply", "shop/shop.yaml", "--yes")
+            // A later run registers db2, as after an interruption.
+            let alone = file.filter { !$0.contains("db2:") }
+            _ = try site.way.folder.write(alone.joined(separator: "\n") + "\n", to: "shop/first.yaml")
+            for name in ["first", "shop"] { try await site.way.succeed("apply", "shop/\(name).yaml", "--yes") }
+            #expect(try await db2.channel("User_name") == "kingbus.servers")
             try await site.way.waitUntilHealthy()
             try await db1.execute("INSERT INTO shop.t VALUES (0)")
             try await db2.waitToApply(try await db1.executedGTIDSet())

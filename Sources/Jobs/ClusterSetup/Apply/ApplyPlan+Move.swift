@@ -15,7 +15,7 @@ extension ApplyPlan {
     /// - Returns: false if this is not a move, because the cluster has no upstream or the file lists it; also if a dry run cannot log in.
     /// - Throws: if this is not a dry run, and the outside primary accepts writes.
     mutating func planMove(to wanted: [(addition: ServerAddition, passwordFile: String?)]) async throws(ToolError) -> Bool {
-        guard mayChange, isUpgraded, !wanted.isEmpty, let host = status.upstream.host else { return false }
+        guard isUpgraded, !wanted.isEmpty, let host = status.upstream.host else { return false }
         let source = "\(HostPort(host: host, port: status.upstream.port ?? MySQLURL.defaultPort))"
         let listed = wanted.compactMap { try? MySQLURL(parsing: $0.addition.url).address }
         guard !listed.contains(source) else { return false }
@@ -26,7 +26,10 @@ extension ApplyPlan {
             guard let url = try? MySQLURL(parsing: addition.url).completed(by: tls.servers) else { continue }
             let path = passwordFile ?? file.access.passwordFile
             let password = try await password(in: path, of: url.user, at: addition.name, isNeeded: true)
-            guard path == nil || password != nil else { return false }
+            guard mayChange, path == nil || password != nil else {
+                warnings.append("the move from \(source) was NOT checked for obstacles; that needs the admin token and the password-file")
+                return false
+            }
             (addition.url, addition.password) = (url.withoutPassword, password?.text)
             let join = ServerJoin(addition: addition, client: client, report: report, replicationTLS: replicationTLS, isMovingIn: true)
             let plan = try await join.plan(asReplica: !servers.isEmpty)

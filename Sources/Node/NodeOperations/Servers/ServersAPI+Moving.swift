@@ -170,6 +170,8 @@ extension ServersAPI {
         do throws(AdminError) { try await promote(admission, after: source) } catch {
             // After the other errors, the entry may be committed. The client repeats its request then.
             guard !error.has(.undecided), !error.has(.noLeader) else { throw error }
+            // An earlier request may have registered the server. The client's next request shows that.
+            guard !error.has(.serversRegistered), committed.snapshot.state.settings.failover.servers.isEmpty else { throw .undecided }
             var refusal = error
             do throws(NodeError) { try await failover.resumeReplication(at: admission.server) } catch {
                 refusal.hint += " Its replication may be stopped (\(error)); run on it: START REPLICA."
@@ -206,6 +208,12 @@ extension ServersAPI {
                 }, completion: completion)
         }
     }
+}
+
+extension LogState {
+    /// Whether the first primary was a replica of the nodes before. The other servers were then attached only for the move. This is derived
+    /// from the log, so that it also holds when an interrupted `apply` is repeated.
+    var hasMovedIn: Bool { settings.formerSettings.contains { $0.wasPrimary && $0.channel?.sourceUUID == "\(serverUUID)" } }
 }
 
 extension ServerInventory {
