@@ -59,7 +59,8 @@ extension ServersAPI: HandoverBackend {
             of: inventory, role: role, isCandidate: role == .primary || admission.server.priority > 0,
             clone: preparation.donor == true ? .required : admission.known == nil ? .wanted : .unneeded,
             clusterUUID: "\(committed.snapshot.state.serverUUID)", wanted: wanted,
-            mayTune: admission.known == nil && isReversible, replacesLogin: admission.known == nil && committed.snapshot.state.hasMovedIn)
+            mayTune: admission.known == nil && isReversible,
+            replacesLogin: admission.known == nil && (preparation.movingIn == true || committed.snapshot.state.hasMovedIn))
         guard preparation.replicationTLS == nil || !takeover.leavesTLSUntested else {
             throw .notAdded(
                 .serverRefuses, "its replication is stopped, so the new TLS options cannot be tested", hint: "Run on it: START REPLICA")
