@@ -111,7 +111,11 @@ extension IntegrationTests {
             // The last statement is what a leader leaves behind if it dies during the cut-over.
             try await db1.waitToApply(try await source.executedGTIDSet())
             try await db1.execute("STOP REPLICA")
-            try await site.way.succeed("apply", "shop/shop.yaml", "--yes")
+            // A later run registers db2, as after an interruption.
+            let alone = file.filter { !$0.contains("db2:") }
+            _ = try site.way.folder.write(alone.joined(separator: "\n") + "\n", to: "shop/first.yaml")
+            for name in ["first", "shop"] { try await site.way.succeed("apply", "shop/\(name).yaml", "--yes") }
+            #expect(try await db2.channel("User_name") == "kingbus.servers")
             try await site.way.waitUntilHealthy()
             try await db1.execute("INSERT INTO shop.t VALUES (0)")
             try await db2.waitToApply(try await db1.executedGTIDSet())
