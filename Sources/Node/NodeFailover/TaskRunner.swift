@@ -51,6 +51,8 @@ final class TaskRunner: Sendable {
         if let facts = view[name].facts {
             target.bypassID = facts.bypass?.record.id ?? 0
             target.isReceiving = facts.channel?.isReceiving == true
+            let clusterUUID = "\(environment.consensus.committed.snapshot.state.serverUUID)"
+            target.hasOtherSource = !["", clusterUUID].contains(facts.channel?.sourceUUID ?? "")
         }
         target.isCurrent = validityCheck(of: task, on: name, epoch: epoch, term: term)
         target.login = environment.nodeLogin(of: server.name)
@@ -58,6 +60,11 @@ final class TaskRunner: Sendable {
         // The writers wait for this task.
         target.avoidsLogin = task == .makeReadOnly && FailoverDecision(view).isFarFromVotes(name)
         target.tools.stopper = Stopper()
+        if case .replicate = task {
+            let others = view.settings.servers.filter { $0.name != name && $0.standing == .member && view[$0.name].facts?.channel != nil }
+            target.peers = others.compactMap(environment.target)
+            for index in target.peers.indices { target.peers[index].tools = target.tools }
+        }
         memory.recordTaskStart(task, for: task.owner(at: name))
         run(task, at: target, term: term)
         return true
@@ -115,7 +122,14 @@ final class TaskRunner: Sendable {
         guard task != .killEarlierTask else { return }
         reporter.updateStatus { $0.recordTaskEnd(at: name, failure: nil, at: .now()) }
         if task.isRestoring { logger.notice("\(name): applied the settings that Kingbus requires", metadata: ["goal": "\(task.goal)"]) }
+        if task == .disableImports { logger.warning("\(name): disabled its named replication channels, because it is not the primary") }
         if task == .renewLogin { logger.notice("\(name) now uses the current replication password") }
+        if case .installPlugin = task {
+            logger.notice("\(name) has the semi-sync plugin again")
+            // Only a login shows the plugin's variables, and a dump that began without the plugin cannot acknowledge commits.
+            environment.monitor.logInNow(name)
+            environment.upstream.checkServerInUse()
+        }
         if case .refetchRelayLog = task { logger.notice("\(name) could not read its relay log and is fetching those transactions again") }
         if case .receive(let address) = task { logger.notice("\(name) now replicates from the node at \(address)") }
         // `Upstream` may have refused the server because it was still a replica. Let it connect again at once.

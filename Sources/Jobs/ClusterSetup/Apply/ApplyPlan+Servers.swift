@@ -11,6 +11,7 @@ extension ApplyPlan {
     mutating func planServers(_ present: ServersAnswer) async throws(ToolError) {
         guard let wanted = file.servers else { return }
         let isFirst = present.servers.isEmpty
+        if isFirst, try await planMove(to: wanted) { return }
         var plans: [(join: ServerJoin, plan: HandoverAnswer)] = []
         for (var addition, passwordFile) in wanted {
             let known = present.servers.first { $0.name == addition.name }
@@ -51,14 +52,18 @@ extension ApplyPlan {
         for (join, plan) in plans {
             let known = present.servers.first { $0.name == join.addition.name }
             let changes = plan.changes + (known?.differences(to: join.addition) ?? [])
-            // The file may set the limit that the leader misses.
-            let hasLimit = file.retention.retainBytes?.amount != nil || file.retention.retainAge?.amount != nil
-            warnings += hasLimit ? plan.warningsBesidesRetention : plan.warnings
+            addWarnings(of: plan)
             addsServer = addsServer || known == nil
             add(changes.map { "\(join.addition.name): \($0)" }) { () throws(ToolError) in try await join.waitForSemiSync(after: join.run())
             }
         }
         try planRemovals(of: present.servers.filter { server in !wanted.contains { $0.addition.name == server.name } }, present)
+    }
+
+    mutating func addWarnings(of plan: HandoverAnswer) {
+        // The file may set the limit that the leader misses.
+        let hasLimit = file.retention.retainBytes?.amount != nil || file.retention.retainAge?.amount != nil
+        warnings += hasLimit ? plan.warningsBesidesRetention : plan.warnings
     }
 
     /// - Returns: nil for a registered server that cannot be compared. One broken server must not keep a person from changing the rest.
@@ -75,7 +80,7 @@ extension ApplyPlan {
             } else if error.has(.accessDenied) {
                 failure.hint =
                     "run user.sql on the primary and wait until all replicas have applied it, or correct the password-file; "
-                    + "for an empty server, use servers add --clone"
+                    + "for an empty server of the primary's release, use servers add --clone"
             }
             if error.has(.accessDenied), let known, known.role != .primary, known.standing == .member {
                 failure.hint = "\(failure.hint ?? ""). \(AlertAnswer.snapshotHint(for: known.address).naming(cluster: status.clusterName))"
@@ -163,8 +168,9 @@ extension ApplyPlan {
         }
         throw ToolError(
             .failure, "\(replica.join.addition.name) has transactions that \(primary.join.addition.name) does not have: \(errant.brief)",
-            hint: "if it belongs to this replica set, omit it from the file, and add it later with servers add --clone. If these "
-                + "transactions change no data, you can instead inject an empty transaction for each GTID on the primary",
+            hint: "if it belongs to this replica set, omit it from the file, and add it later with servers add --clone. "
+                + "\(CloneDonors.condition) If these transactions change no data, you can instead inject an empty transaction "
+                + "for each GTID on the primary",
             apiCode: .ownTransactions)
     }
 

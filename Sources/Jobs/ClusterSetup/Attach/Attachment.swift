@@ -14,6 +14,8 @@ struct Attachment {
     var primary: String?
     /// Whether the user that it logs in as needs TLS, except on loopback.
     var userNeedsTLS: Bool = false
+    /// Whether it gets a ``BorrowedServerID``.
+    var borrowsServerID: Bool = false
 
     /// Whether the server is the primary. It gets the settings for replication, and must not replicate now.
     var isPrimary: Bool { registered != nil && registered?.name == primary }
@@ -22,6 +24,12 @@ struct Attachment {
     var getsOnlySettings: Bool {
         let hasSettings = replica.facts.channel.map { !$0.isRefused || registered?.standing == .held } ?? false
         return isPrimary || registered.map { $0.standing != .member } == true && !hasSettings
+    }
+
+    /// Whether the cluster reads from the server. A former upstream lists the cluster among its replicas for a few more seconds.
+    var isUpstream: Bool {
+        let readsOther = status.upstream.state == .running && status.upstream.serverUUID.map { $0 != replica.facts.serverUUID } == true
+        return replica.replicas.contains(status.serverUUID ?? "") && !readsOther
     }
 
     /// The cluster's transactions.
@@ -64,7 +72,8 @@ struct Attachment {
                 "\(other) has the same server_id \(replica.facts.serverID), and a replica silently skips events with its own server_id",
                 replica.facts.newServerID.hint(at: "the server that you are attaching"))
         }
-        if let channel = replica.facts.channels.first(where: { !$0.name.isEmpty })?.name {
+        // A registered server may need new settings to rejoin, and an alert reports its named channels.
+        if registered == nil, let channel = replica.facts.namedChannels.first?.name {
             let word = ReplicationWords(of: replica.facts.release).replica
             throw refuse(
                 "it has the replication channel '\(channel)', and only the default channel can be attached",
@@ -82,7 +91,7 @@ struct Attachment {
                     "kingbus-ctl servers list shows what the rejoin is waiting for")
             }
         }
-        guard !replica.replicas.contains(status.serverUUID ?? "") else {
+        guard !isUpstream else {
             throw refuse(
                 "it is the cluster's upstream",
                 "switch the cluster to another server first: kingbus-ctl upstream switch URL; if this server should become a replica"
@@ -104,7 +113,8 @@ struct Attachment {
         }
         let purged = try status.set(status.purgedGTIDSet).subtracting(replica.facts.executed)
         guard purged.isEmpty else {
-            throw refuse("it is missing transactions that the cluster has purged: \(purged)", "re-clone it from another replica first")
+            throw refuse(
+                "it is missing transactions that the cluster has purged: \(purged)", "re-clone it from a server of the same release first")
         }
     }
 
@@ -124,11 +134,12 @@ struct Attachment {
         let own = own(of: unknown)
         guard !own.isEmpty, try isOnlyReplica else {
             return "the cluster may be lagging, or not reading from the primary; check kingbus-ctl status, and run the command again;"
-                + " re-clone the server from another replica only if the primary does not have these transactions either"
+                + " re-clone it from a server of the same release only if the primary does not have these transactions either"
         }
         let advice =
-            "it has the errant transactions \(own); re-clone it from another replica. Alternatively, if these transactions only created"
-            + " accounts, drop the accounts that also exist on the primary, and remove the transactions from gtid_executed: "
+            "it has the errant transactions \(own); re-clone it from a server of the same release. "
+            + "Alternatively, if these transactions only created accounts, drop the accounts that also exist on the primary, "
+            + "and remove the transactions from gtid_executed: "
         // A server that applies transactions soon has more than this set, and would apply them a second time after the reset.
         guard replica.facts.channel?.isApplying != true else {
             let word = ReplicationWords(of: replica.facts.release).replica
@@ -155,7 +166,8 @@ struct Attachment {
     /// The statement that lets the replica continue as before if one of ``statements(user:password:)`` fails; nil if nothing ran.
     var resumption: String? {
         guard !isPrimary, !replica.runningThreads.isEmpty else { return nil }
-        return "START \(ReplicationWords(of: replica.facts.release).replica) \(replica.runningThreads.joined(separator: ", "))"
+        let word = ReplicationWords(of: replica.facts.release).replica
+        return replica.facts.onDefaultChannel("START \(word) \(replica.runningThreads.joined(separator: ", "))")
     }
 
     var nodes: [HostPort] { status.mysqlPorts }
@@ -172,7 +184,7 @@ struct Attachment {
     private var channel: NodeChannel { NodeChannel(of: replica, nodes: nodes, tls: tls) }
 
     /// The statement that switches TLS on.
-    private var tlsStatement: String { ReplicationWords(of: replica.facts.release).changeSource(["SSL=1"]) }
+    private var tlsStatement: String { replica.facts.onDefaultChannel(ReplicationWords(of: replica.facts.release).changeSource(["SSL=1"])) }
 
     /// The statements that attach it, without semicolons.
     ///
@@ -182,8 +194,10 @@ struct Attachment {
     func statements(user: String, password: String?) -> [String] {
         guard !nodes.isEmpty else { return [] }
         let word = ReplicationWords(of: replica.facts.release).replica
-        let stop = replica.facts.channel != nil && !isPrimary ? ["STOP \(word)"] : []
-        return stop + channel.statements(user: user, password: password) + (getsOnlySettings ? [] : ["START \(word)"])
+        let stop = replica.facts.channel != nil && !isPrimary ? [replica.facts.onDefaultChannel("STOP \(word)")] : []
+        let borrowing = borrowsServerID ? BorrowedServerID.statements(borrowingAt: replica.facts) : []
+        return stop + borrowing + channel.statements(user: user, password: password)
+            + (getsOnlySettings ? [] : [replica.facts.onDefaultChannel("START \(word)")])
     }
 
     /// What a person should know before the statements are run.

@@ -35,6 +35,7 @@ public struct FailoverSettings: Hashable, Sendable {
     /// Ordered by the server's name. One that has ended stays until a leader removes it, so use ``maintenance(of:at:)``.
     package internal(set) var maintenance: [Maintenance] = []
     package var scheduledEvents = ScheduledEvents()
+    package var importChannels: [ImportChannel] = []
     /// The oldest first.
     package internal(set) var bypasses: [BypassRecord] = []
     /// While no server is registered: the epoch of the last primary, so that the next one gets a higher one. Otherwise 0.
@@ -43,6 +44,8 @@ public struct FailoverSettings: Hashable, Sendable {
     package var recovery: Recovery?
     package var rows: RowRecord = RowRecord()
     package var regions: Regions = Regions()
+    /// The users that have been seen to log in to a server, and have an account with an optional authentication plugin. Sorted.
+    package var usersSeen: [String] = []
 
     /// The epoch of the primary, or of the last one if all servers were removed; 0 if there was none.
     package var epoch: UInt64 { primary?.epoch ?? retiredEpoch }

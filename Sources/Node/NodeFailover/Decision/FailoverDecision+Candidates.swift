@@ -79,9 +79,9 @@ extension FailoverDecision {
         // The zone limits only an automatic failover that is under way, and not a server that an operator has named.
         let isAutomatic = view.settings.openPrimary == nil && view.settings.primary?.cause.isAutomatic == true
         if isAutomatic, !isNamed, server.name != namedTarget, let reason = reasonInPlace(of: server) { return reason }
-        // A switchover reverts rather than promote a server whose rows differ.
+        // A switchover reverts rather than promote a server whose rows differ, or that locks the application out.
         if mayRevert, !isNamed, server.name != namedTarget, server.name != view.settings.primary?.former,
-            let reason = reasonInRows(of: server)
+            let reason = reasonInRows(of: server) ?? accountAccess.reasonToAvoid(server.name)
         {
             return reason
         }
@@ -162,6 +162,7 @@ extension FailoverDecision {
     private func reasonNotToReplicate(_ server: RegisteredServer, _ facts: ObservedServer) -> String? {
         guard server.standing != .held else { return nil }
         guard view[server.name].progress.gap.isEmpty else { return "it has skipped transactions" }
+        if twin(of: server.name) == nil, needsTemporaryServerID(server.name) { return "it is still recovering its own transactions" }
         guard let twin = twin(of: server.name), let uuid = view.settings[twin]?.serverUUID else { return nil }
         let skipped = view.required.subtracting(facts.executed).committed(at: uuid)
         return skipped.isEmpty ? nil : "it has the same server_id as \(twin) and skips that server's transactions"

@@ -42,6 +42,8 @@ package struct ServerRecord: Sendable {
         var isReset = false
         /// The server's start time at the last ``ServerTask/refetchRelayLog(inRun:)`` that has succeeded.
         var refetchedRun: UInt64?
+        /// The server's start time at the last ``ServerTask/installPlugin(inRun:)`` that it has refused.
+        var runWithoutPlugin: UInt64?
         /// The transactions that ``ServerTask/findHarmless(_:)`` has searched for, and the subset that changes no data.
         var inspected: GTIDSet = GTIDSet()
         var harmless: GTIDSet = GTIDSet()
@@ -67,6 +69,9 @@ package struct ServerRecord: Sendable {
     package var progress: ServerProgress = ServerProgress()
     /// The `server_id` in its last response, however old.
     package var serverID: UInt32?
+    /// The release and the accounts in that response.
+    var lastRelease: ServerVersion?
+    var lastAccounts: ServerAccounts?
     /// The binlog clients that read directly from it when it was last writable, apart from the nodes and the registered servers.
     var formerReaders: [DirectReader] = []
     /// Whether it responds, but a new login fails. Every task needs one.
@@ -81,6 +86,8 @@ package struct ServerRecord: Sendable {
     var justRanOptionalTask = false
     /// Whether a task has failed in this epoch while the server was chosen.
     var hasFailed = false
+    /// How often in a row a task that ``ServerTask/opensPrimary`` has failed in this epoch.
+    var failedOpenings: Int = 0
     /// Whether a change of its replication source has failed or was interrupted. Kingbus may have left its I/O thread stopped.
     var isMoveIncomplete = false
     /// The nodes at which this leader has pointed it in the last minute.
@@ -92,6 +99,9 @@ package struct ServerRecord: Sendable {
         get { if case .current(let facts) = response { facts } else { nil } }
         set { response = newValue.map(Response.current) ?? .none }
     }
+
+    /// Nil if the server has never responded to this node.
+    package var release: ServerVersion? { facts?.release ?? lastRelease }
 
     var unsettledFacts: ObservedServer? { if case .unsettled(let facts) = response { facts } else { nil } }
 

@@ -32,10 +32,11 @@ package struct Takeover: Sendable {
     package let tuning: [TunedVariable]
 
     /// `isCandidate` is whether the server may become the primary. `clusterUUID` is the `server_uuid` with which the cluster serves
-    /// replicas. `mayTune` is whether the server is new, and `leave` could revert a ``TunedVariable``.
+    /// replicas. `mayTune` is whether the server is new, and `leave` could revert a ``TunedVariable``. `replacesLogin` is whether a
+    /// replica that an operator has attached to the nodes gets the channel that Kingbus maintains, like any other replica.
     package init(
         of inventory: ServerInventory, role: Role, isCandidate: Bool, clone: CloneNeed, clusterUUID: String,
-        wanted: WantedChannel = WantedChannel(), mayTune: Bool = false
+        wanted: WantedChannel = WantedChannel(), mayTune: Bool = false, replacesLogin: Bool = false
     ) {
         self.inventory = inventory
         self.role = role
@@ -48,15 +49,18 @@ package struct Takeover: Sendable {
         let needsClone = clone != .unneeded && !inventory.plugins.contains(ServerPlugin.clone.name)
         plugins = role == .untouched ? [] : (needsSemiSync ? [.semiSync] : []) + (needsClone ? [.clone] : [])
         let isAttached = facts.channel.map { $0.sourceUUID == clusterUUID && !$0.isRefused && !$0.hasTLSError } ?? false
-        movesReplication = role == .copy || role == .leaving || role == .replica && !isAttached
+        movesReplication = role == .copy || role == .leaving || role == .replica && (!isAttached || replacesLogin)
         let update = ChannelUpdate(of: inventory.replica, to: wanted)
-        self.update = role == .replica && isAttached && !update.changes.isEmpty ? update : nil
+        self.update = role == .replica && !movesReplication && !update.changes.isEmpty ? update : nil
     }
 
     /// Whether the replica would get new TLS options while its receiver is stopped, so that no connection tests them.
     package var leavesTLSUntested: Bool {
         update?.formerOptions.isEmpty == false && inventory.facts.channel.map { $0.isReceiving || $0.isRefused } != true
     }
+
+    /// Whether the server's channel needs other TLS options than it has now.
+    package var changesTLS: Bool { !ChannelUpdate(of: inventory.replica, to: wanted).formerOptions.isEmpty }
 
     /// The server as it will be afterwards.
     package var expected: ObservedServer {
@@ -69,7 +73,7 @@ package struct Takeover: Sendable {
             if facts.channel == nil { channel.filters = inventory.replica.waitingFilters }
             channel.sourceUUID = ""
             channel.usesGTIDs = true
-            facts.channels = facts.channels.filter { !$0.name.isEmpty } + [channel]
+            facts.channels = (role == .copy ? [] : facts.namedChannels) + [channel]
         }
         facts.checkRequirements()
         return facts
@@ -137,6 +141,7 @@ extension ServerSession {
         // A replica with semi-sync enabled as a source waits for ACKs and applies nothing, so STOP REPLICA would wait, too.
         if before.facts.waitsForACK { try run("SET PERSIST \(before.facts.name(of: Requirement.semiSyncSwitch)) = OFF") }
         try makeReadOnly()
+        if takeover.role == .copy { try removeCopiedImports() }
         let secret = try? run("SELECT User_password FROM mysql.slave_master_info WHERE Channel_name = ''")
         let statements = login.statements(at: before.replica, isNew: before.facts.channel == nil)
         do throws(ServerTaskError) { try replicate(after: statements) } catch {
@@ -161,10 +166,10 @@ extension ServerSession {
         let now = try inventory()
         let former = before.formerSettings(asPrimary: false)?.variables ?? [:]
         func restoring(_ names: String...) -> [String] { names.flatMap { Handback.statements(setting: $0, to: former[$0], at: now.facts) } }
-        var statements = ["STOP REPLICA"] + restoring(ServerInventory.timeoutVariable)
+        var statements = [DefaultChannel.stop] + restoring(ServerInventory.timeoutVariable)
         statements += before.record(of: TunedVariable.all.map(\.name)).flatMap { Handback.statements(setting: $0, to: $1, at: now.facts) }
         statements += source.statements(at: now.replica, password: password, tls: before.facts.channel?.tls)
-        if before.facts.isReplicating { statements.append("START REPLICA") }
+        if before.facts.isReplicating { statements.append(DefaultChannel.start) }
         statements += restoring("read_only", "super_read_only", Requirement.semiSyncSwitch)
         statements += before.facts.despiteReadOnly(now.plugins.subtracting(before.plugins).sorted().map { "UNINSTALL PLUGIN \($0)" })
         try runTogether(statements)

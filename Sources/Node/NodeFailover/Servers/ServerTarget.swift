@@ -19,6 +19,8 @@ struct ServerTarget: Sendable {
     var isCurrent: @Sendable () -> Bool = { false }
     /// For a task that lets the server replicate; nil if the cluster has no login for its servers.
     var login: NodeLogin?
+    /// For a task that lets the server replicate: the other members that respond.
+    var peers: [ServerTarget] = []
     /// The time of a former primary's last response as the primary, in seconds since 1970 by its own clock.
     var respondedAt: UInt64?
     /// The id in the server's ``BypassMark`` when the task was decided, or 0 if it had none; nil if the task does not depend on the mark.
@@ -27,6 +29,8 @@ struct ServerTarget: Sendable {
     var generation = Generation.first
     /// Whether the server's replication receiver was running when the task was decided.
     var isReceiving = false
+    /// Whether the server's last replication source was not a node when the task was decided.
+    var hasOtherSource: Bool = false
     /// The idle connections that the ``Fence`` uses if it cannot log in.
     var reserve: ConnectionReserve?
     /// Whether a session that changes the server takes a connection of the ``reserve``. Across the distance between two regions, a login

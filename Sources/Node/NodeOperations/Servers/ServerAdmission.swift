@@ -24,6 +24,8 @@ struct ServerAdmission: Sendable {
     private(set) var known: RegisteredServer?
     /// Whether it is registered with another password.
     let changesPassword: Bool
+    /// For the refusals that advise a clone.
+    var donors: CloneDonors = CloneDonors()
     private let url: MySQLURL
     private let password: SecretBytes
     /// The `server_uuid` with which the cluster serves replicas.
@@ -121,23 +123,30 @@ struct ServerAdmission: Sendable {
     func checkErrant(_ errant: GTIDSet, at facts: ObservedServer) throws(AdminError) {
         guard !errant.isEmpty else { return }
         let isOwn = !errant.committed(at: facts.serverUUID).isEmpty
+        let caveat = donors.caveat(for: facts.release)
         throw .notAdded(
             .ownTransactions, "it has transactions that are not in the cluster log: \(errant.brief)",
             hint: isOwn
-                ? "If it were promoted, these errant transactions would reach all servers. Re-clone it with --clone. "
+                ? "If it were promoted, these errant transactions would reach all servers. Re-clone it with --clone.\(caveat) "
                     + "If they change no data, it is enough to inject an empty transaction for each of these GTIDs on the primary."
                 : "The cluster may be lagging, or may not be replicating from the primary: check kingbus-ctl status, and try again. "
-                    + "If the primary does not have these transactions either, re-clone this server with --clone.")
+                    + "If the primary does not have these transactions either, re-clone this server with --clone.\(caveat)")
+    }
+
+    /// The settings that do not fit the server's role.
+    func obstacles(in facts: ObservedServer, isFirst: Bool) -> [Finding] {
+        // A registered server must be able to get a new password in any case. Alerts report what is wrong with it.
+        let becomesCandidate = isFirst || server.priority > 0 && known?.priority ?? 0 == 0
+        var obstacles = facts.findings(for: becomesCandidate ? .primary : .registered, .obstacle)
+        if becomesCandidate { obstacles += facts.findings.filter(\.refusesNewServers) }
+        return obstacles
     }
 
     /// Checks whether the server's settings fit its role.
     ///
     /// - Throws: 409 with the reason.
     func checkSettings(_ facts: ObservedServer, isFirst: Bool, serverIDs: [String: UInt32]) throws(AdminError) {
-        // A registered server must be able to get a new password in any case. Alerts report what is wrong with it.
-        let becomesCandidate = isFirst || server.priority > 0 && known?.priority ?? 0 == 0
-        var obstacles = facts.findings(for: becomesCandidate ? .primary : .registered, .obstacle)
-        if becomesCandidate { obstacles += facts.findings.filter(\.refusesNewServers) }
+        var obstacles = obstacles(in: facts, isFirst: isFirst)
         if let other = obstacles.first(where: { $0.name == "channels" }) {
             throw .notAdded(.otherChannel, other.problem, hint: other.remedy.hint(at: nil))
         }
@@ -190,7 +199,7 @@ struct ServerAdmission: Sendable {
     // MARK: - At the server
 
     /// A person waits for the answer, and the node that has passed the request on waits for six seconds.
-    private static let options: MySQLConnection.Options = {
+    static let options: MySQLConnection.Options = {
         var options = MySQLConnection.Options()
         options.lookupTimeout = .seconds(2)
         options.connectTimeoutMilliseconds = 2500

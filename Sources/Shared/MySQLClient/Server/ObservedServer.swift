@@ -73,6 +73,8 @@ package struct ObservedServer: Hashable, Sendable {
     package var events: ServerEvents?
     /// Nil if it was not asked.
     package var grants: Grants?
+    /// Nil if it was not asked. Only the nodes and `doctor` ask; see ``readAccounts(over:)``.
+    package var accounts: ServerAccounts?
     /// Whether the user was seen to have no active role.
     package var lacksRole: Bool = false
     /// See ``MySQLConnection/hasNativePassword``.
@@ -111,7 +113,7 @@ package struct ObservedServer: Hashable, Sendable {
 
     /// The default channel, which replicates from the cluster.
     package var channel: ReplicationChannel? { channels.first { $0.name.isEmpty } }
-    package var isReplicating: Bool { channel.map { $0.isReceiving || $0.isApplying } ?? false }
+    package var isReplicating: Bool { channel?.isRunning ?? false }
 
     /// Whether it is set up as a member of Group Replication, also if it is outside of its group now.
     package var isGroupMember: Bool { self["group_replication_group_name"]?.isEmpty == false }

@@ -40,12 +40,14 @@ package struct ReplicationChannel: Hashable, Sendable {
     /// The user that it logs in as.
     package var user: String = ""
     package var tls: ChannelTLS = ChannelTLS()
+    /// `NETWORK_NAMESPACE`; empty for the default one.
+    package var networkNamespace: String = ""
 
     package init(name: String = "") { self.name = name }
 
     /// Why it does not apply, or else why it does not receive, without the values of rows; empty if nothing is wrong.
     package var error: String {
-        applierError.isEmpty ? receiverError : applierError.withoutValues + (applierErrorCode.map { " (error \($0.rawValue))" } ?? "")
+        applierError.isEmpty ? receiverError : applierErrorWithoutValues + (applierErrorCode.map { " (error \($0.rawValue))" } ?? "")
     }
 
     /// Whether TLS with the source fails, as for a missing file or a certificate of another CA: `CR_SSL_CONNECTION_ERROR`.
@@ -61,6 +63,12 @@ package struct ReplicationChannel: Hashable, Sendable {
 
     /// Whether the source refuses its password, or its connection without TLS. Trying again does not help then.
     package var isRefused: Bool { receiverErrorCode == .accessDenied || receiverErrorCode == .secureTransportRequired }
+
+    /// Whether the receiver has stopped because the source has sent error 1236: ER_SERVER_SOURCE_FATAL_ERROR_READING_BINLOG.
+    package var isRefusedDump: Bool { !isReceiving && receiverErrorCode?.rawValue == 13114 }
+
+    /// Whether the applier has stopped at a statement of `init_replica`: ER_SERVER_REPLICA_INIT_QUERY_FAILED.
+    package var hasFailedInitialization: Bool { !isApplying && applierErrorCode?.rawValue == 13145 }
 
     /// Whether the receiver has stopped because it has lost its source. With `SOURCE_CONNECTION_AUTO_FAILOVER = 0`, it tries no other one.
     package var hasGivenUp: Bool { !isReceiving && receiverErrorCode.map { Self.networkErrors.contains($0.rawValue) } == true }
@@ -88,7 +96,9 @@ package struct ReplicationChannel: Hashable, Sendable {
         name = text("Channel_Name")
         source = HostPort(host: text("Source_Host", "Master_Host"), port: UInt16(text("Source_Port", "Master_Port")) ?? 0)
         sourceUUID = text("Source_UUID", "Master_UUID")
-        hasPosition = !text("Source_Log_File", "Master_Log_File").isEmpty
+        // With GTID_ONLY, the file is INVALID from a restart until the next connection, even after RESET REPLICA.
+        hasPosition = !["", "INVALID"].contains(text("Source_Log_File", "Master_Log_File"))
+        networkNamespace = text("Network_Namespace")
         let receiver = text("Replica_IO_Running", "Slave_IO_Running")
         isReceiving = !receiver.isEmpty && receiver != "No"
         isConnected = receiver == "Yes"

@@ -86,7 +86,9 @@ extension Requirement {
         ) { facts in
             // Once the filter is gone, nothing shows that the replicas differ.
             let isSource = facts.channel == nil || !facts.isReplicating && !facts.isReadOnly
-            let remark = "Its replicas are missing the filtered changes. Re-clone each replica with servers add --clone --from-primary."
+            let remark =
+                "Its replicas are missing the filtered changes. Re-clone each replica with servers add --clone --from-primary. "
+                + CloneDonors.condition
             return facts.binlogFilters.sorted { $0.key < $1.key }.map {
                 Finding($0.key, is: $0.value, Remedy(option: .remove($0.key), remark: isSource ? remark : nil))
             }
@@ -173,7 +175,7 @@ extension Requirement {
             (facts.channel?.filters ?? [:]).sorted { $0.key < $1.key }.map { name, value in
                 // A filter can come from a statement or from my.cnf, and the server does not report which.
                 let statements = ["STOP REPLICA", "CHANGE REPLICATION FILTER \(name.uppercased()) = ()", "START REPLICA"]
-                return Finding(name, is: value, Remedy(statements, option: .remove(name), needsCopy: true))
+                return Finding(name, is: value, Remedy(statements.map(facts.onDefaultChannel), option: .remove(name), needsCopy: true))
             }
         },
         channel("IGNORE_SERVER_IDS", "()", changesRows, "The server skips transactions from these server ids.") {
@@ -189,13 +191,21 @@ extension Requirement {
             name: "channels", wanted: "only the default channel", levels: obstacleForRegistered,
             meaning: "The server receives transactions that the other servers do not have.", reads: []
         ) { facts in
-            facts.channels.filter { !$0.name.isEmpty }.map { channel in
-                let name = SQLText.quoted(channel.name)
-                return Finding(
-                    "channels", "it also replicates on the channel \(name)",
-                    Remedy(["STOP REPLICA FOR CHANNEL \(name)", "RESET REPLICA ALL FOR CHANNEL \(name)"]))
+            facts.channels.filter(\.isImporting).map {
+                Finding("channels", "it also replicates on the channel \(SQLText.quoted($0.name))", Remedy($0.removal))
             }
         },
+        Requirement(
+            name: "stopped channels", wanted: "none, except those that Kingbus has disabled",
+            levels: [.registered: .warning, .primary: .warning],
+            meaning:
+                "A replica starts all its channels when it restarts, and then receives transactions that the other servers do not have.",
+            reads: []
+        ) { facts in
+            facts.namedChannels.filter { !$0.isRunning && !$0.isDisabled }.map {
+                Finding("channels", "it also has the stopped channel \(SQLText.quoted($0.name))", Remedy($0.removal))
+            }
+        }.refusingNewServers,
         Requirement(
             name: "binlog_format of a replica", wanted: "ROW or MIXED", levels: [.replica: .warning, .registered: .warning],
             meaning: "Replication stops at the first row event, because the server cannot write it to its own binlog.", reads: []
@@ -221,7 +231,7 @@ extension Requirement {
             var remedy = facts.settingForApplier("sql_mode", to: SQLText.quoted(others))
             // After its first attempt, the channel keeps a namespace that consists of spaces.
             if facts.channel?.source.host.hasSuffix(" ") == true {
-                remedy.statements.insert("CHANGE REPLICATION SOURCE TO NETWORK_NAMESPACE = ''", at: 1)
+                remedy.statements.insert(facts.onDefaultChannel("CHANGE REPLICATION SOURCE TO NETWORK_NAMESPACE = ''"), at: 1)
             }
             remedy.remark = "An application that needs the mode can set it in its sessions."
             return remedy
@@ -244,7 +254,7 @@ extension Requirement {
         Requirement(name: name, wanted: wanted, levels: levels, meaning: meaning, reads: []) { facts in
             let statements =
                 ["STOP REPLICA", "CHANGE REPLICATION SOURCE TO \(name) = \(wanted)"] + (facts.isReplicating ? ["START REPLICA"] : [])
-            return facts.channel.flatMap(wrongValue).map { [Finding(name, is: $0, Remedy(statements))] } ?? []
+            return facts.channel.flatMap(wrongValue).map { [Finding(name, is: $0, Remedy(statements.map(facts.onDefaultChannel)))] } ?? []
         }
     }
 
@@ -476,9 +486,25 @@ extension Requirement {
             levels: [.upstream: .advice, .primary: .advice],
             meaning: "After an upgrade to MySQL 8.4, an account with mysql_native_password cannot log in.", reads: []
         ) { facts in
+            // The remedy is only a remark, because a script that ran the statement would replace the password.
+            func finding(_ problem: String, _ account: String) -> [Finding] {
+                [Finding("authentication plugin", problem, Remedy(remark: ServerAccounts.conversion(of: account)))]
+            }
+            let native = facts.accounts?.unlocked.filter { $0.plugin == ServerAccounts.nativePlugin } ?? []
+            if let first = native.first { return finding("these accounts use mysql_native_password: \(native.brief)", first.name) }
             guard facts.hasNativePassword, facts.release >= ServerVersion(8, 0, 4), let account = facts.grants?.account else { return [] }
-            let remedy = Remedy(["ALTER USER \(account) IDENTIFIED WITH caching_sha2_password BY 'ITS PASSWORD'"], isForPrimary: true)
-            return [Finding("authentication plugin", "the Kingbus account uses mysql_native_password", remedy)]
+            return finding("the Kingbus account uses mysql_native_password", account)
+        },
+        Requirement(
+            name: "privileges to check accounts", wanted: "SELECT on mysql.user, while mysql_native_password is active",
+            levels: [.primary: .advice], meaning: "Kingbus cannot see which accounts an upgraded server would lock out.", reads: []
+        ) { facts in
+            guard let accounts = facts.accounts, !accounts.areListed, accounts.activePlugins.contains(ServerAccounts.nativePlugin),
+                let account = facts.grants?.account
+            else { return [] }
+            // These columns have no password hashes.
+            let remedy = Remedy(["GRANT SELECT (User, Host, plugin, account_locked) ON mysql.user TO \(account)"], isForPrimary: true)
+            return [Finding("privileges", "the Kingbus account is missing SELECT on mysql.user", remedy)]
         },
         // MySQL keeps the privileges of a session with a role in that session. Without one, SET GLOBAL and KILL wait for the lock of the accounts.
         Requirement(
