@@ -28,9 +28,9 @@ extension IntegrationTests {
                 // Its copy lacks all that it has written as the primary.
                 try await guide.goBack(db2, to: .v80)
 
-                try await guide.upgrade(db2, to: .v84)
+                try await guide.returnToNewer(db2, .v84)
                 try await guide.switchOver(to: db2)
-                try await guide.upgrade(db1, to: .v84)
+                try await guide.returnToNewer(db1, .v84)
 
                 try await guide.check(primary: db2)
                 try await guide.upgrade(db1, to: .newest)

@@ -43,6 +43,10 @@ struct UpgradeGuide {
         try await follow("Go back", on: replica, installing: older) { $0.replacing("8.0", with: older.rawValue) }
     }
 
+    func returnToNewer(_ replica: MySQLServer, _ newer: MySQLRelease) async throws {
+        try await follow("Return to the newer release", on: replica, installing: newer) { $0.replacing("8.4", with: newer.rawValue) }
+    }
+
     // MARK: - Lines
 
     /// - Parameters:
