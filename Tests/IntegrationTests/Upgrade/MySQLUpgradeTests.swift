@@ -10,8 +10,9 @@ extension IntegrationTests {
             try await MySQLRelease.v84.require()
             let site = try await ShortWay(in: try TemporaryFolder("upgrade"), release: .v80)
             let (db1, db2) = (site.servers[0], site.servers[1])
+            try await db1.execute("CREATE USER writer; GRANT ALL ON safe.* TO writer")
             // A site that began before 8.0 has these two plugins, and 9.7 has neither.
-            try await db1.execute("ALTER USER app IDENTIFIED WITH mysql_native_password BY ''")
+            try await db1.execute("ALTER USER app IDENTIFIED WITH mysql_native_password BY '\(UpgradeGuide.password)'")
             for server in site.servers { try await server.execute("INSTALL PLUGIN rpl_semi_sync_master SONAME 'semisync_master.so'") }
             try await site.start()
 
@@ -38,6 +39,10 @@ extension IntegrationTests {
                 try await guide.upgrade(db2, to: .newest)
             }
             try await CommitJudge(site: site, clients: guide.clients).expectNothingLost(from: db1)
+            try await Command.succeed(
+                try await RealServers.program("mysql", of: .newest),
+                ["--host=127.0.0.1", "--port=\(site.proxyPort)", "--user=app", "--execute=SELECT COUNT(*) FROM safe.t"],
+                environment: ["MYSQL_PWD": UpgradeGuide.password])
             say("\(guide.clients.reported.count) confirmed commits")
         }
     }

@@ -5,14 +5,17 @@ import Testing
 /// Runs the sections of `docs/guides/upgrade-mysql.md` line by line, with the names and releases of a site. Each section prints the longest pause
 /// of a client that writes through the proxy.
 struct UpgradeGuide {
-    /// They must write while a section runs.
+    /// That of the guide's account `app`. It cannot be empty: a replica expires an empty password when the account's plugin changes.
+    static let password = "App-pw-1"
+
+    /// They must write while a section runs. They log in as `writer`, without a password.
     let clients: WritingClients
     private let site: ShortWay
 
     init(at site: ShortWay) {
         self.site = site
         let writer = Writer(
-            target: .balancer(site.proxyPort), user: "app", timeout: .seconds(60), pause: .milliseconds(50), expects: { _ in true },
+            target: .balancer(site.proxyPort), user: "writer", timeout: .seconds(60), pause: .milliseconds(50), expects: { _ in true },
             transaction: { "INSERT INTO safe.t VALUES (\($0))" })
         clients = WritingClients(of: site, [writer])
     }
@@ -23,7 +26,7 @@ struct UpgradeGuide {
     @discardableResult
     func check(primary: MySQLServer) async throws -> String {
         try await follow("Check first", on: primary) {
-            $0.replacing("@db1", with: "@\(site.address(of: primary.name)):\(primary.port)").replacing("…", with: "")
+            $0.replacing("@db1", with: "@\(site.address(of: primary.name)):\(primary.port)").replacing("…", with: Self.password)
         }
     }
 
