@@ -91,7 +91,9 @@ final class MySQLServer: Sendable {
     /// Starts it again, with the same port and data, after `stop` or `kill`.
     ///
     /// After a kill -9, MySQL sometimes runs for minutes and never listens. This ends such a start, prints its log, and tries once more.
-    func start() async throws {
+    ///
+    /// - Parameter deadline: for each try.
+    func start(within deadline: Duration = .seconds(90)) async throws {
         let (executable, arguments) = NetworkNamespace.command(
             try await RealServers.program("server", of: release), [folder.path, "--port=\(port)", "--server-id=\(serverID)"] + options,
             in: space)
@@ -99,7 +101,7 @@ final class MySQLServer: Sendable {
             let child = try ChildProcess(executable, arguments, standardError: folder.path("error.log"))
             process.withLock { $0 = child }
             do {
-                try await eventually("\(name) to answer on port \(port), or to end", within: .seconds(90)) {
+                try await eventually("\(name) to answer on port \(port), or to end", within: deadline) {
                     if !child.isRunning { return true }
                     return try await query("SELECT 1") == [["1"]]
                 }

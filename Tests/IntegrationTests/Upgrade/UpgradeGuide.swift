@@ -90,7 +90,8 @@ struct UpgradeGuide {
         } else if line == "sudo systemctl stop mysql" {
             try await server.stop()
         } else if line == "sudo systemctl start mysql" {
-            try await server.start()
+            // On a busy host, the conversion of a data directory takes minutes, and must not be interrupted.
+            try await server.start(within: .seconds(600))
         } else if let release, line.hasPrefix("# install the packages of MySQL \(release.rawValue)") {
             server.release = release
         } else {
