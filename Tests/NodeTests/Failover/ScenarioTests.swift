@@ -111,7 +111,8 @@ private struct Scenario {
         case "has a global read lock": facts.isLocked = true
         case "has failed": view[name].hasFailed = true
         case "has saved that it starts without replication": facts.persisted = ["skip_replica_start": "ON"]
-        case "has saved the settings of a primary": facts.persisted = ["skip_replica_start": "ON", "super_read_only": "ON"]
+        case "has saved the settings of a primary":
+            facts.persisted = ["skip_replica_start": "ON", "super_read_only": "ON", Requirement.semiSyncSwitch: "OFF"]
         case "has saved nothing":
             facts.persisted = [:]
             facts.checkRequirements()

@@ -159,7 +159,7 @@ final class SimulatedServer {
         if hasStalledDisk, !isReadOnly { facts.slowCommits = [1] }
         if savesStart, startsStopped { facts.variables["skip_replica_start"] = "ON" }
         if lacksSavedSetting { facts.persisted = ["super_read_only": "ON"] }
-        if isCopyOfPrimary { facts.persisted = ["super_read_only": "ON", "skip_replica_start": "ON"] }
+        if isCopyOfPrimary { facts.persisted = ["super_read_only": "ON", "skip_replica_start": "ON", Requirement.semiSyncSwitch: "OFF"] }
         if let hasEnabledEvent, facts.actsAsPrimary {
             var events = ServerEvents()
             if hasEnabledEvent { events.enabled = [Self.event] } else { events.stopped = [Self.event] }

@@ -19,9 +19,11 @@ extension FailoverDecision {
         // The copy is from its time as the primary, so it does not start to replicate.
         let startsAsPrimary = facts.persisted?["skip_replica_start"] == "ON" && facts["skip_replica_start"] == "ON"
         guard startsAsPrimary, facts.isSuperReadOnly, !facts.isReplicating else { return false }
+        // An operator may have saved skip_replica_start, too, but only Kingbus saves all settings of a primary.
+        if facts.channel?.hasPosition != true { return lacksOwn || facts.startsSafely }
         // A primary keeps its old position if the Kingbus account lacks RELOAD. Nothing then shows whether the copy has rolled-back rows.
         let rolledBack = facts.executed.committed(at: facts.serverUUID).intersection(view.settings.undone).subtracting(facts.purged)
-        return facts.channel?.hasPosition != true || lacksOwn && rolledBack.isEmpty
+        return lacksOwn && rolledBack.isEmpty
     }
 
     /// Whether the server's next transaction carries its own `server_id`, or it has borrowed another one and has not given that back yet.

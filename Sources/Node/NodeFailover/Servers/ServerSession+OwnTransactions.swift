@@ -40,7 +40,7 @@ extension ServerSession {
             }
         }
         if let reason { throw needingCopy(reason) }
-        try run("STOP REPLICA FOR CHANNEL ''")
+        try run(DefaultChannel.stop)
         // A copy from before the registration has its former source. Only a node checks that the server has no later transactions.
         if target.hasOtherSource {
             guard let login = target.login else { throw ServerTaskError(reason: "its replication source is not a Kingbus node") }

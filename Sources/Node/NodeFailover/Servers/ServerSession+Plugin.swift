@@ -23,11 +23,11 @@ extension ServerSession {
         }
         try createChannel(target.login)
         let keepsApplying = facts.channel.map { $0.isApplying || $0.hasFailedInitialization && $0.isReceiving } ?? false
-        let start = "START REPLICA SQL_THREAD" + (keepsApplying ? "" : " UNTIL SQL_AFTER_GTIDS = ''") + " FOR CHANNEL ''"
+        let start = DefaultChannel.statement("START REPLICA SQL_THREAD" + (keepsApplying ? "" : " UNTIL SQL_AFTER_GTIDS = ''"))
         // The applier first restores the variable, so the plugin is installed only once, even if this session ends now.
         let restore = "SET GLOBAL \(ServerMarks.variable) = \(SQLText.quoted(try value(of: ServerMarks.query) ?? ""))"
         let script = [restore, "SET gtid_next = AUTOMATIC", ServerPlugin.semiSync.installation].joined(separator: "; ")
-        try run("STOP REPLICA SQL_THREAD FOR CHANNEL ''")
+        try run(DefaultChannel.statement("STOP REPLICA SQL_THREAD"))
         do throws(ServerTaskError) {
             try runTogether(["SET GLOBAL \(ServerMarks.variable) = \(SQLText.quoted(script))", start])
             try waitForPlugin()

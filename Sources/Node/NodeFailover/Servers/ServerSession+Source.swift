@@ -14,7 +14,7 @@ enum DefaultChannel {
     /// - Parameter options: such as `SOURCE_PORT = 3307`.
     static func change(_ options: [String]) -> String { statement("CHANGE REPLICATION SOURCE TO \(options.joined(separator: ", "))") }
 
-    private static func statement(_ text: String) -> String { ReplicationChannel().statement(text) }
+    static func statement(_ text: String) -> String { ReplicationChannel().statement(text) }
 }
 
 /// Statements that change a server's default replication channel: its source, its password and its TLS options. Tasks and operator requests
