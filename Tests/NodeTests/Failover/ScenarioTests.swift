@@ -116,6 +116,10 @@ private struct Scenario {
         case "has saved nothing":
             facts.persisted = [:]
             facts.checkRequirements()
+        case "has saved that it is writable":
+            facts.persisted = ["super_read_only": "ON", "read_only": "OFF"]
+            facts.checkRequirements()
+        case "is polled": view[name].progress.record(facts, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0))
         case "is refused by a node":
             (facts.channels[0].isReceiving, facts.channels[0].isConnected) = (false, false)
             facts.channels[0].receiverErrorCode = ErrorCode(rawValue: 13114)

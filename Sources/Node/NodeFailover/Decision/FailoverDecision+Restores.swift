@@ -15,7 +15,7 @@ extension FailoverDecision {
         // It has started to replicate, and a node has stopped at the first of its own transactions.
         if lacksOwn, facts.channel?.isRefusedDump == true { return true }
         // The copy is from before its registration, so it may be writable, or have another source.
-        if lacksOwn, !facts.startsReadOnly { return true }
+        if lacksOwn, facts.lacksSavedRole { return true }
         // The copy is from its time as the primary, so it does not start to replicate.
         let startsAsPrimary = facts.persisted?["skip_replica_start"] == "ON" && facts["skip_replica_start"] == "ON"
         guard startsAsPrimary, facts.isSuperReadOnly, !facts.isReplicating else { return false }

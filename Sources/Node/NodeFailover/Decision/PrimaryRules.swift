@@ -45,7 +45,7 @@ struct PrimaryRules: ServerRuleList {
     /// no binlog, cannot install the plugin, or has lost transactions, so that the cluster refuses to read from it.
     private var stopUnprotectedCommits: Action? {
         guard !facts.isReadOnly, view.bypasses.isEmpty else { return nil }
-        let isOldCopy = view.isBarred && !facts.startsReadOnly && !facts.waitsForACK
+        let isOldCopy = view.isBarred && facts.lacksSavedRole && !facts.waitsForACK
         return isOldCopy || facts["log_bin"] == "OFF" || facts.lacksPlugin && record.failedOpenings > 0 ? perform(.makeReadOnly) : nil
     }
 

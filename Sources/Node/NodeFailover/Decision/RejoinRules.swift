@@ -97,10 +97,11 @@ struct RejoinRules: ServerRuleList {
     }
 
     /// The server was replaced because somebody had run RESET BINARY LOGS AND GTIDS there. It would apply transactions a second time.
-    /// A copy from before its registration starts writable, so it only looks as if its GTIDs had vanished while clients could write.
+    /// A copy from before its registration starts writable, and looks the same. It is held only if it has used one of these GTIDs again.
     private var holdAfterReset: Action? {
         let forgotten = record.progress.forgotten
-        guard isBeforeRollback, !facts.actsAsPrimary, !forgotten.isEmpty, facts.startsReadOnly else { return nil }
+        guard isBeforeRollback, !facts.actsAsPrimary, !forgotten.isEmpty else { return nil }
+        if facts.lacksSavedRole, forgotten.intersection(facts.executed).isEmpty { return nil }
         return holdForReclone("its GTIDs were reset, so gtid_executed no longer reflects its data: \(forgotten.brief)")
     }
 

@@ -69,6 +69,7 @@ struct ServerMemory: Sendable {
         trackIOThread(record, hasTask: response?.hasTask == true)
         record.task = task
         record.hasFailed = hasFailed
+        if let facts = record.facts, !facts.isReadOnly, facts.waitsForACK { failedOpenings = 0 }
         record.failedOpenings = failedOpenings
         record.isMoveIncomplete = isMoveIncomplete
         triedSources = triedSources.filter { now - $0.value < Self.sourcePause }

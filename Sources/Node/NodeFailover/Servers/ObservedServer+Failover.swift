@@ -59,6 +59,9 @@ extension ObservedServer {
     /// Whether the server will start read-only; also true if that is unknown.
     package var startsReadOnly: Bool { !findings.contains { $0.requirement == "super_read_only" } }
 
+    /// Whether `super_read_only` is not persisted at all, as in a copy from before the server's registration.
+    var lacksSavedRole: Bool { persisted.map { $0["super_read_only"] == nil } ?? false }
+
     /// Whether the server will start read-only, without replication and without semi-sync; also true if its persisted variables are
     /// unknown. A restarted primary must stay in that state until Kingbus has checked it.
     var startsSafely: Bool {

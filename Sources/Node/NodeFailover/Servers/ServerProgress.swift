@@ -19,7 +19,7 @@ package struct ServerProgress: Hashable, Sendable {
     /// Transactions that the server has skipped, although it has applied later ones. Applying them now would overwrite newer rows.
     private(set) var gap = GTIDSet()
     /// Whether a node has ended the server's dump, and the next transaction carries the server's own `server_id`.
-    private(set) var wouldSkipNext: Bool = false
+    package private(set) var wouldSkipNext: Bool = false
     /// Transactions of the log whose GTIDs the server has lost while clients could write to it, as by RESET BINARY LOGS AND GTIDS. It may
     /// still have their rows, and assign the GTIDs again. They leave this set when a clone or an operator adds them to `gtid_purged`.
     package private(set) var forgotten: GTIDSet = GTIDSet()

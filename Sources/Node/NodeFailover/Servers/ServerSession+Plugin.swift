@@ -27,9 +27,10 @@ extension ServerSession {
         // The applier first restores the variable, so the plugin is installed only once, even if this session ends now.
         let restore = "SET GLOBAL \(ServerMarks.variable) = \(SQLText.quoted(try value(of: ServerMarks.query) ?? ""))"
         let script = [restore, "SET gtid_next = AUTOMATIC", ServerPlugin.semiSync.installation].joined(separator: "; ")
-        try run(DefaultChannel.statement("STOP REPLICA SQL_THREAD"))
+        let stop = DefaultChannel.statement("STOP REPLICA SQL_THREAD")
         do throws(ServerTaskError) {
-            try runTogether(["SET GLOBAL \(ServerMarks.variable) = \(SQLText.quoted(script))", start])
+            // If this node stopped between these statements, the applier would look as if an operator had stopped it.
+            try runTogether([stop, "SET GLOBAL \(ServerMarks.variable) = \(SQLText.quoted(script))", start])
             try waitForPlugin()
         } catch {
             try? runTogether([restore] + (keepsApplying ? [start] : []))

@@ -59,6 +59,8 @@ extension ServerOverview {
                     + " If it already has their rows, run on \(name): SET GLOBAL gtid_purged = '+\(skipped)'; START REPLICA.",
                 needsCopy: true)
         }
+        // The alert `server_id` has the remedy.
+        if view[name].progress.wouldSkipNext, decision.twin(of: name) != nil { return nil }
         if let alert = replicationTLSAlert(channel) { return alert }
         if !channel.isConnected, channel.applierError.isEmpty, let remedy = channel.deniedPortRemedy {
             return ServerAlert(code: .serverReplication, predicate: "is not receiving transactions: \(channel.error)", hint: remedy)

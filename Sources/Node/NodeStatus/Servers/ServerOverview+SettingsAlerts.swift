@@ -11,7 +11,7 @@ extension ServerOverview {
         // Of two replicas that respond, it is the one whose name sorts last.
         guard twin == settings.openPrimary?.name || twin < server.name || view[twin].facts == nil else { return nil }
         return ServerAlert(
-            code: .serverID, predicate: "has the same server_id as \(twin), so each skips the other's transactions",
+            code: .serverID, predicate: "has the same server_id as \(twin), so neither can replicate the other's transactions",
             hint: facts.newServerID.hint(at: server.name))
     }
 
