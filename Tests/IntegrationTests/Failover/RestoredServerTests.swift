@@ -17,7 +17,9 @@ extension IntegrationTests {
 
         private static func expectToCatchUp(_ name: String, of site: Site) async throws {
             let server = site[name]
-            try await server.waitToApply(try await site[try #require(try await site.currentPrimary())].executedGTIDSet())
+            let primary = site[try #require(try await site.currentPrimary())]
+            // The fence of a writable copy kills a session that waits there.
+            try await eventually("\(name) to catch up") { try await server.executedGTIDSet() == primary.executedGTIDSet() }
             try await eventually("\(name) to have its own settings") {
                 try await server.query("SELECT @@server_id, @@offline_mode, @@super_read_only, LENGTH(@@init_connect)")
                     == [["\(server.serverID)", "0", "1", "0"]]
@@ -109,7 +111,8 @@ extension IntegrationTests {
             try await site["db1"].execute("ALTER USER kingbus DISCARD OLD PASSWORD")
             try await db2.restoreCopy()
             let result = try await site.cluster.tryControl(
-                ["attach", "mysql://root@127.0.0.1:\(db2.port)", "--run", "--yes"], environment: ["MYSQL_PWD": ""])
+                ["attach", site.url(of: "db2", user: "root"), "--replica-user", site.account.name, "--run", "--yes"],
+                environment: ["MYSQL_PWD": "", "KINGBUS_REPLICA_PASSWORD": site.account.password])
             #expect(result.status == .code(0), "\(result.errors)")
             try await Self.expectToCatchUp("db2", of: site)
         }
