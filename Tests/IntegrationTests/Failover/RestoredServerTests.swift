@@ -90,8 +90,8 @@ extension IntegrationTests {
             #expect(try await db2.query("SELECT id FROM safe.t ORDER BY id") == [["1"], ["3"]])
         }
 
-        @Test("attach lets a copy from before a password rotation catch up")
-        func beforeRotation() async throws {
+        @Test("attach lets a copy from before a password rotation catch up, even in place of a lost primary", arguments: [false, true])
+        func beforeRotation(wasPrimary: Bool) async throws {
             let site = try await Site.plain(nodes: 1)
             let db2 = site["db2"]
             try await site.cluster.startAll()
@@ -109,6 +109,11 @@ extension IntegrationTests {
             try await site.expectEqualServers()
             try await register(with: "Second-pw-2")
             try await site["db1"].execute("ALTER USER kingbus DISCARD OLD PASSWORD")
+            if wasPrimary {
+                try await Self.write(at: "db2", of: site)
+                await db2.kill()
+                try await site.insist("failover", "--force", "--to", "db1")
+            }
             try await db2.restoreCopy()
             let result = try await site.cluster.tryControl(
                 ["attach", site.url(of: "db2", user: "root"), "--replica-user", site.account.name, "--run", "--yes"],

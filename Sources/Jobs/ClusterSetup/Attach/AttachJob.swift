@@ -142,10 +142,7 @@ package struct AttachJob: PlannedJob {
     private static func mayBorrowServerID(_ attachment: Attachment, _ session: MySQLSession, _ client: AdminClient) async throws(ToolError)
         -> Bool
     {
-        // Nodes of release 0.8.0 would send the server its own transactions even after later ones.
-        guard attachment.registered != nil, try await client.call(API.members).featureLevel >= FeatureLevel.nine.rawValue else {
-            return false
-        }
+        guard attachment.registered != nil, try await checksOrder(client) else { return false }
         let facts = attachment.replica.facts
         guard try !attachment.lost().isEmpty else { return true }
         let reason = try session.read { (connection) throws(ClientError) in try BorrowedServerID.reasonNotToRecover(facts, over: connection)
@@ -154,6 +151,11 @@ package struct AttachJob: PlannedJob {
         throw ToolError(
             .failure, "the server cannot replicate from the cluster: \(reason)",
             hint: "restore it again, or re-clone it from another replica")
+    }
+
+    /// Whether each node refuses to send a server its own transactions after later ones. Nodes of release 0.8.0 do not.
+    private static func checksOrder(_ client: AdminClient) async throws(ToolError) -> Bool {
+        try await client.call(API.members).featureLevel >= FeatureLevel.nine.rawValue
     }
 
     /// The state of the server and the cluster. If the server has transactions that the cluster lacks, this waits some time for the
@@ -167,6 +169,7 @@ package struct AttachJob: PlannedJob {
             let answer = try await client.call(API.servers)
             attachment.registered = answer.servers.first { $0.serverUUID == replica.facts.serverUUID }
             attachment.primary = answer.primary.server
+            if try attachment.isRestoredFormerPrimary { attachment.catchesUp = try await checksOrder(client) }
             let unknown = try attachment.unknown()
             let upstream = attachment.status.upstream
             let next = upstream.host.map { "\(HostPort(host: $0, port: upstream.port ?? MySQLURL.defaultPort))" }

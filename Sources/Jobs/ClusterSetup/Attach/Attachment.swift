@@ -16,6 +16,18 @@ struct Attachment {
     var userNeedsTLS: Bool = false
     /// Whether it gets a ``BorrowedServerID``.
     var borrowsServerID: Bool = false
+    /// Whether it is a former primary that starts to replicate now; see ``isRestoredFormerPrimary``.
+    var catchesUp: Bool = false
+
+    /// Whether it is a former primary that lacks its own transactions, and has nothing to roll back. If its copy is from before a password
+    /// rotation, the leader cannot log in to rejoin it.
+    var isRestoredFormerPrimary: Bool {
+        get throws(ToolError) {
+            guard registered?.standing == .left, !isPrimary, replica.facts.isReadOnly, !replica.facts.waitsForACK else { return false }
+            guard try unknown().all.isEmpty else { return false }
+            return try !lost().isEmpty
+        }
+    }
 
     /// Whether the server is the primary. It gets the settings for replication, and must not replicate now.
     var isPrimary: Bool { registered != nil && registered?.name == primary }
@@ -23,7 +35,7 @@ struct Attachment {
     /// Whether Kingbus starts the server's replication itself: it is the primary, or a former one without working settings for that.
     var getsOnlySettings: Bool {
         let hasSettings = replica.facts.channel.map { !$0.isRefused || registered?.standing == .held } ?? false
-        return isPrimary || registered.map { $0.standing != .member } == true && !hasSettings
+        return isPrimary || registered.map { $0.standing != .member } == true && !hasSettings && !catchesUp
     }
 
     /// Whether the cluster reads from the server. A former upstream lists the cluster among its replicas for a few more seconds.
@@ -85,7 +97,7 @@ struct Attachment {
                 throw refuse("a primary change is in progress", "run the command again when kingbus-ctl primary shows a primary")
             }
             guard !getsOnlySettings else { return }
-            guard registered.standing == .member else {
+            guard registered.standing == .member || catchesUp else {
                 throw refuse(
                     "it is a former primary, and Kingbus starts its replication when that is safe",
                     "kingbus-ctl servers list shows what the rejoin is waiting for")

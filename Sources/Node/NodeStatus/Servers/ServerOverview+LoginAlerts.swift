@@ -58,8 +58,12 @@ extension ServerOverview {
         hint += " kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --password-file FILE."
         if server.standing != .member {
             hint += " If the password was changed while the server was away, it keeps the old password until it replicates."
+            if server.standing == .left { hint += " \(AlertAnswer.snapshotHint(for: server.address))" }
         }
-        if isPrimary(server) { return hint + " \(UpstreamFailure.passwordCaution)" }
+        if isPrimary(server) {
+            let restored = " If it was restored from a snapshot taken before a password rotation, run kingbus-ctl failover --force."
+            return hint + " \(UpstreamFailure.passwordCaution)" + (view[server.name].facts == nil ? restored : "")
+        }
         return view[server.name].facts == nil ? hint + " \(Self.replacementHint(server))" : hint
     }
 
