@@ -17,7 +17,9 @@ extension IntegrationTests {
 
         private static func expectToCatchUp(_ name: String, of site: Site) async throws {
             let server = site[name]
-            try await server.waitToApply(try await site[try #require(try await site.currentPrimary())].executedGTIDSet())
+            let primary = site[try #require(try await site.currentPrimary())]
+            // The fence of a writable copy kills a session that waits there.
+            try await eventually("\(name) to catch up") { try await server.executedGTIDSet() == primary.executedGTIDSet() }
             try await eventually("\(name) to have its own settings") {
                 try await server.query("SELECT @@server_id, @@offline_mode, @@super_read_only, LENGTH(@@init_connect)")
                     == [["\(server.serverID)", "0", "1", "0"]]
@@ -88,8 +90,8 @@ extension IntegrationTests {
             #expect(try await db2.query("SELECT id FROM safe.t ORDER BY id") == [["1"], ["3"]])
         }
 
-        @Test("attach lets a copy from before a password rotation catch up")
-        func beforeRotation() async throws {
+        @Test("attach lets a copy from before a password rotation catch up, even in place of a lost primary", arguments: [false, true])
+        func beforeRotation(wasPrimary: Bool) async throws {
             let site = try await Site.plain(nodes: 1)
             let db2 = site["db2"]
             try await site.cluster.startAll()
@@ -107,9 +109,15 @@ extension IntegrationTests {
             try await site.expectEqualServers()
             try await register(with: "Second-pw-2")
             try await site["db1"].execute("ALTER USER kingbus DISCARD OLD PASSWORD")
+            if wasPrimary {
+                try await Self.write(at: "db2", of: site)
+                await db2.kill()
+                try await site.insist("failover", "--force", "--to", "db1")
+            }
             try await db2.restoreCopy()
             let result = try await site.cluster.tryControl(
-                ["attach", "mysql://root@127.0.0.1:\(db2.port)", "--run", "--yes"], environment: ["MYSQL_PWD": ""])
+                ["attach", site.url(of: "db2", user: "root"), "--replica-user", site.account.name, "--run", "--yes"],
+                environment: ["MYSQL_PWD": "", "KINGBUS_REPLICA_PASSWORD": site.account.password])
             #expect(result.status == .code(0), "\(result.errors)")
             try await Self.expectToCatchUp("db2", of: site)
         }

@@ -112,10 +112,15 @@ private struct Scenario {
         case "has a global read lock": facts.isLocked = true
         case "has failed": view[name].hasFailed = true
         case "has saved that it starts without replication": facts.persisted = ["skip_replica_start": "ON"]
-        case "has saved the settings of a primary": facts.persisted = ["skip_replica_start": "ON", "super_read_only": "ON"]
+        case "has saved the settings of a primary":
+            facts.persisted = ["skip_replica_start": "ON", "super_read_only": "ON", Requirement.semiSyncSwitch: "OFF"]
         case "has saved nothing":
             facts.persisted = [:]
             facts.checkRequirements()
+        case "has saved that it is writable":
+            facts.persisted = ["super_read_only": "ON", "read_only": "OFF"]
+            facts.checkRequirements()
+        case "is polled": view[name].progress.record(facts, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0))
         case "is refused by a node":
             (facts.channels[0].isReceiving, facts.channels[0].isConnected) = (false, false)
             facts.channels[0].receiverErrorCode = ErrorCode(rawValue: 13114)
