@@ -224,7 +224,7 @@ import Testing
         let action = next(Self.close) { view in
             view["db1"].facts = nil
             // Below feature level 9, the filter gets no mark, so the server's response alone must rule it out.
-            view.storesRows = reason != "filter"
+            view.hasLevelNine = reason != "filter"
             switch reason {
             case "filter": view["db2"].facts!.channels[0].filters = ["replicate_ignore_db": "a"]
             case "former filter": view.settings.rows.recordFilter(at: ServerSamples.uuid("db2"))

@@ -63,7 +63,7 @@ private struct Scenario {
             guard let server = settings.failover[last] else { return false }
             let shown = settings.failover.rows[server.serverUUID].findings
             return (try? settings.acceptRows(of: server, shown: shown, hasFilter: FailoverDecision(view).mayHaveFilter(last))) != nil
-        case "level": (view.storesRows, view.storesLogins, view.storesImports) = (last != "8", last != "8", last != "8")
+        case "level": view.hasLevelNine = last != "8"
         case _ where words[0] == "switchover": view.switchoverAge = Double(words[2])
         case "operator removes": return settings.unregister(last)
         case "proxies are": view.waitsForProxies = last != "drained"
@@ -173,7 +173,7 @@ private struct Scenario {
     /// The next action and its rule, as text.
     mutating func decide() -> String {
         let step = settings.failover.primary
-        (view.settings, view.isOrderChecked) = (settings.failover, view.storesRows)
+        (view.settings, view.isOrderChecked) = (settings.failover, view.hasLevelNine)
         view.isPrimaryUnreachable = view[step?.server ?? ""].facts == nil
         (view.isReadingBinlog, view.isOwnStep) = (settings.failover.openPrimary != nil && !view.isPrimaryUnreachable, true)
         view.setBypasses(marks: view.allFacts.values.compactMap(\.bypass))

@@ -67,7 +67,7 @@ extension FailoverDecision {
     /// A reporting tool logs in only to a replica, and that replica restarts for its upgrade. MySQL then forgets the logins, and does not
     /// count the refused ones, so the log keeps the names. The entry waits for an open primary, so that it delays no failover.
     var trackLogins: Action? {
-        guard view.storesLogins, view.settings.primary?.step == .open else { return nil }
+        guard view.hasLevelNine, view.settings.primary?.step == .open else { return nil }
         let users = accountAccess.usersToRecord
         return users == view.settings.usersSeen ? nil : .change(.usersSeen(users))
     }

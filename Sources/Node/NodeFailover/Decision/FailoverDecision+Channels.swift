@@ -34,7 +34,7 @@ extension FailoverDecision {
 
     /// The log entry that updates the channels; nil if they are up to date. No server is changed, so this also applies during maintenance.
     var trackImports: Action? {
-        guard view.storesImports, case let current = importChannels, current != view.settings.importChannels else { return nil }
+        guard view.hasLevelNine, case let current = importChannels, current != view.settings.importChannels else { return nil }
         return .change(.imports(current))
     }
 

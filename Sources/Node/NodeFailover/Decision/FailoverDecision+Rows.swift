@@ -47,7 +47,7 @@ extension FailoverDecision {
     /// The next log entry that marks a server for its filter, or discards its comparison; nil if none is needed. No server is changed.
     /// So this also applies during maintenance, when an operator may set a filter and remove it again.
     var trackRows: Action? {
-        guard view.storesRows else { return nil }
+        guard view.hasLevelNine else { return nil }
         for server in view.settings.servers {
             let rows = view.settings.rows
             if server.isHeldForFilter || !rows[server.serverUUID].hadFilter && appliesFilter(server) {

@@ -55,10 +55,8 @@ extension FailoverDecision.View {
         self.init(settings: seen.settings.failover, log: seen.log, required: seen.required)
         purged = seen.purged
         votingRegion = seen.votingRegion
-        storesRows = seen.settings.featureLevel >= .nine
-        storesLogins = seen.settings.featureLevel >= .nine
-        isOrderChecked = seen.settings.featureLevel >= .nine
-        storesImports = seen.settings.featureLevel >= .nine
+        hasLevelNine = seen.settings.featureLevel >= .nine
+        isOrderChecked = hasLevelNine
         address = seen.address
         now = seen.now
         isReadingBinlog = seen.dump.isReading

@@ -18,14 +18,10 @@ extension FailoverDecision {
         /// The ids of the bypasses that a leader has recorded.
         var recordedBypasses: Set<UInt64> = []
 
-        /// Whether the cluster's feature level allows the ``RowRecord``.
-        var storesRows = true
-        /// Whether it allows ``FailoverSettings/usersSeen``.
-        var storesLogins = true
+        /// Whether the feature level allows the ``RowRecord``, ``FailoverSettings/usersSeen`` and an ``ImportChannel``.
+        var hasLevelNine: Bool = true
         /// Whether each node refuses to send a server its own transactions after later ones. Nodes of release 0.8.0 do not.
         var isOrderChecked: Bool = false
-        /// Whether it allows an ``ImportChannel``.
-        var storesImports: Bool = true
 
         /// See ``Regions/voting(in:)``.
         package var votingRegion: String?

@@ -62,7 +62,7 @@ struct ReplicaRules: ServerRuleList {
     /// With a replication filter, the replica gets all GTIDs, but not all rows. It must never become the primary. While a member of
     /// release 0.8.0 keeps the log from storing the mark of ``FailoverDecision/trackRows``, a hold takes its place.
     private var holdForFilter: Action? {
-        guard !view.storesRows, server.priority > 0, case let filters = facts.filters, !filters.isEmpty else { return nil }
+        guard !view.hasLevelNine, server.priority > 0, case let filters = facts.filters, !filters.isEmpty else { return nil }
         return decision.hold(server, facts, RegisteredServer.filterHoldPrefix + "\(filters.problems). \(filters.hint(at: name))")
     }
 
