@@ -66,6 +66,17 @@ import Testing
         #expect(failure.map { !$0.isTemporary && $0.packet.message.hasSuffix("\(Self.db1):6-7") } == (waits ? nil : true))
     }
 
+    @Test func `a reader that a node has admitted before it knew of the recovery is checked again`() throws {
+        let first = try GTID(parsing: "\(Self.generation.firstTransaction)")
+        var reader = try request("\(Self.db1):1-5", .inherited)
+        #expect(!reader.needsCheck(before: first))
+        var earlier = try state(.waiting)
+        earlier.settings.failover.recovery = nil
+        reader.postponeCheck(afterRecoveryOf: earlier)
+        let ordinary = try GTID(parsing: "\(Self.db1):6")
+        #expect(reader.needsCheck(before: first) && !reader.needsCheck(before: ordinary))
+    }
+
     @Test func `a registered server retries until it is compared`() throws {
         #expect(try refusal("\(Self.db1):1-5", uuid: Self.db2, .waiting)?.isTemporary == true)
         #expect(try refusal("\(Self.db1):1-5", uuid: Self.db1, .inherited)?.isTemporary == true)

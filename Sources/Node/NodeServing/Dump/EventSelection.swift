@@ -85,9 +85,7 @@ final class EventSelection {
                 isAtEnd = true
                 return false
             }
-            if request.isCheckPostponed, Generation.isFirstTransaction(gtid), request.held?.contains(gtid) != true {
-                throw DumpFailure.recovered
-            }
+            if request.needsCheck(before: gtid) { throw DumpFailure.recovered }
             cursor.walked.insert(gtid)
             guard hasReached else { return false }
             if case .gtids(let held) = request.start { isSkippingTransaction = held.contains(gtid) }

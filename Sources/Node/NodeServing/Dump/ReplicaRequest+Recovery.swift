@@ -23,12 +23,23 @@ extension ReplicaRequest {
     }
 
     /// Sets ``isCheckPostponed`` if the log may still get the reader's last transactions from the primary. Such a reader is not refused
-    /// meanwhile, because a replica stops for good after a few refusals.
+    /// meanwhile, because a replica stops for good after a few refusals. Also sets ``knownGenerations``.
     mutating func postponeCheck(afterRecoveryOf state: LogState) {
+        if serverID != 0, held != nil {
+            let latest = state.settings.failover.recovery?.generation.firstTransaction ?? GTIDSet()
+            knownGenerations = Generation.firstTransactions(in: state.executed).union(latest)
+        }
         guard serverID != 0, let first = state.settings.failover.recovery?.generation.firstTransaction, !first.isSubset(of: state.executed),
             !transactionsOfOldCluster(beyond: state).isEmpty
         else { return }
         isCheckPostponed = true
+    }
+
+    /// Whether the reader must connect again before it gets a transaction. A node that is still copying the log may have admitted it before
+    /// the entries of a recovery arrived.
+    func needsCheck(before gtid: GTID) -> Bool {
+        Generation.isFirstTransaction(gtid) && held?.contains(gtid) != true
+            && (isCheckPostponed || knownGenerations?.contains(gtid) == false)
     }
 
     /// The reader's transactions that the log lacks, unless it has followed this generation. Its own transactions, and those of its other

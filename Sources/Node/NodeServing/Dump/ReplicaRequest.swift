@@ -47,6 +47,8 @@ struct ReplicaRequest: Sendable {
     var uncheckedPosition: AmbiguousPosition?
     /// Whether the reader must connect again before it gets the first transaction of a generation.
     var isCheckPostponed: Bool = false
+    /// The first transactions of the generations that this node knew when it checked the reader; nil if the reader needs no check.
+    var knownGenerations: GTIDSet?
 
     /// Whether a FORMAT_DESCRIPTION must follow a ROTATE inside a file, too.
     ///
