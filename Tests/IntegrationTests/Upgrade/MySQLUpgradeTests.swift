@@ -19,7 +19,7 @@ extension IntegrationTests {
             let guide = UpgradeGuide(at: site)
             try await guide.clients.write {
                 let advice = try await guide.check(primary: db1)
-                #expect(advice.contains("these accounts use mysql_native_password: 'app'@'%'"), "\(advice)")
+                #expect(advice.contains("These accounts use mysql_native_password: 'app'@'%'"), "\(advice)")
                 try await guide.upgrade(db2, to: .v84)
                 try await guide.switchOver(to: db2)
                 try await guide.upgrade(db1, to: .v84)
