@@ -46,7 +46,7 @@ package final class ServerMonitor: Sendable {
 
     private func servers(where condition: (ServerPoller.Shared) -> Bool) -> Set<String> { Set(pollers.filter { $1.read(condition) }.keys) }
 
-    /// The last response of each server that has responded within the last three seconds, by name.
+    /// The last response of each server that has responded within about the last three seconds, by name.
     package var responses: [String: Response] { collect(\.recentResponse) }
     /// The last response of each server that has ever responded to this node, however old.
     package var lastResponses: [String: Response] { collect(\.response) }

@@ -56,14 +56,21 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         /// balancer checks the nodes in turn, and would disconnect its clients again if one node reported the old state.
         var mayBecomeWritableSoon: Bool { refusesWritesSince.map { NIODeadline.now() - $0 < ServerPoller.writableWaitTime } ?? false }
 
+        /// For how long the last response counts. A poll takes about ten round trips, so the next one of a replica on another continent can
+        /// be later than the usual timeout. The time to detect a failed primary does not change.
+        private var patience: TimeAmount {
+            guard !isPrimary, let response else { return ServerPoller.timeout }
+            return ServerPoller.timeout + min(2 * (respondedAt - response.queriedAt), ServerPoller.timeout)
+        }
+
         /// The last response; nil if it is too old, the link flaps, or the host keeps refusing connections.
         var recentResponse: ServerMonitor.Response? {
-            let isRecent = NIODeadline.now() - respondedAt < ServerPoller.timeout
+            let isRecent = NIODeadline.now() - respondedAt < patience
             return isRecent && outages.flappingSince == nil && !closedPort.isLasting ? response : nil
         }
 
         var isUnreachable: Bool {
-            let timeout = isLoggingIn ? ServerPoller.loginTimeout : ServerPoller.timeout
+            let timeout = isLoggingIn ? ServerPoller.loginTimeout : patience
             return outages.flappingSince != nil || NIODeadline.now() - lastContactAt >= timeout
         }
 
