@@ -42,8 +42,8 @@ package struct ServerAccounts: Hashable, Sendable {
         let accounts = unlocked ?? []
         (self.activePlugins, areListed, self.unlocked) = (activePlugins, unlocked != nil, accounts)
         users = Set(accounts.map(\.user))
-        // If an account's plugin is inactive, a login with its user name has matched another account. Debian's root logs in over the
-        // socket. That is no sign of an application, because no client of a proxy can do so.
+        // If an account's plugin is inactive, a login with its user name has matched another account. Accounts with auth_socket, such
+        // as Debian's root, are ignored, because they cannot log in through a proxy.
         let usable = accounts.filter { activePlugins.contains($0.plugin) && $0.plugin != "auth_socket" }
         usersSeen = loggedIn.intersection(usable.map(\.user))
         refused = accounts.filter { !activePlugins.contains($0.plugin) }
