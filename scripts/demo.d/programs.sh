@@ -1,7 +1,7 @@
 # Finds or builds the programs for scripts/demo, which sources this file after lib.sh.
 # shellcheck shell=bash
 
-# shellcheck source-path=SCRIPTDIR source=build.sh
+# shellcheck source=scripts/build.sh
 . scripts/build.sh
 
 # Prints the folder of the installed programs. Fails if there are none, or if they are of another release than this checkout.
