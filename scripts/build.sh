@@ -27,9 +27,10 @@ copy_sources() {
     cmp --silent scripts/XCTMain.swift "$1/XCTMain.swift" || cp scripts/XCTMain.swift "$1"
 }
 
-# begin_build demo|tests: takes the lock of the build as descriptor 8, and copies the sources to it. It sets scratch to the build's folder,
+# begin_build demo|tests|quick: takes the lock of the build as descriptor 8, and copies the sources to it. It sets scratch to the build's folder,
 # and copied to that of the copy.
-# A demo after the tests keeps their settings, because a change would compile all modules again.
+# A demo after the tests keeps their settings, because a change would compile all modules again. For the same reason, the quick tests,
+# which optimise nothing, have a folder of their own.
 begin_build() {
     local sources=$cache/sources
     scratch=$cache/build
@@ -42,14 +43,18 @@ begin_build() {
         exec 8>.build/whole.lock
         flock 8
     fi
+    [ "$1" != quick ] || scratch+=-quick
     copy_sources "$sources"
-    # shellcheck disable=SC2034 # suites.sh reads it
     copied=$sources
     unset KINGBUS_OPTIMISED KINGBUS_STRICT KINGBUS_PROGRAMS
     # A demo is strict only if this compiler has built these sources for the tests. So no warning can stop it.
     local bundle=$scratch/debug/kingbusPackageTests.xctest newer=yes
     [ ! -e "$bundle" ] || newer=$(find -L "$sources/Sources" "$(command -v swift)" -cnewer "$bundle" -print -quit)
-    if [ "$1" = tests ] || [ -z "$newer" ]; then export KINGBUS_OPTIMISED=hot KINGBUS_STRICT=1; fi
+    if [ "$1" = quick ]; then
+        export KINGBUS_STRICT=1
+    elif [ "$1" = tests ] || [ -z "$newer" ]; then
+        export KINGBUS_OPTIMISED=hot KINGBUS_STRICT=1
+    fi
     if [ "$1" = tests ] && [ -n "${KINGBUS_LONG:-}" ]; then KINGBUS_OPTIMISED=all; fi
     compiler=$(realpath "$sources/scripts/swiftc")
     # Without the check of imports, a module could use any other that happens to be built already.
@@ -60,5 +65,12 @@ begin_build() {
 }
 
 # build_programs NAME… and build_tests: run swift build for the build that has begun.
-build_programs() { KINGBUS_PROGRAMS=$* SWIFT_EXEC=$compiler swift build "${flags[@]}"; }
-build_tests() { SWIFT_EXEC=$compiler swift build "${flags[@]}" --build-tests; }
+build_programs() { KINGBUS_PROGRAMS=$* run_build; }
+build_tests() { run_build --build-tests; }
+
+# run_build OPTION…: errors name the files of the checkout, because a change in the copy would be overwritten.
+run_build() {
+    local line
+    SWIFT_EXEC=$compiler swift build "${flags[@]}" "$@" 2>&1 | while IFS= read -r line; do printf '%s\n' "${line//"$copied/"/"$PWD/"}"; done
+    return "${PIPESTATUS[0]}"
+}
