@@ -3,6 +3,7 @@ import PackageDescription
 
 // scripts/test sets this. The build of a user must not fail because a newer compiler has a new warning.
 let isStrict = Context.environment["KINGBUS_STRICT"] == "1"
+let isQuick = Context.environment["KINGBUS_QUICK"] == "1"
 // scripts/package sets this. Not every host has libyaml, and its older versions refuse some values without quotes.
 let hasStaticYAML = Context.environment["KINGBUS_STATIC_YAML"] == "1"
 
@@ -72,6 +73,8 @@ let package = Package(
 
         // CRC-32 and CRC-32C with the processor's instructions.
         .target(name: "CChecksums", path: "Sources/System/CChecksums", cSettings: cSettings),
+        // The report of a crash.
+        .target(name: "CCrashReport", path: "Sources/System/CCrashReport", cSettings: cSettings),
         // The system calls that limit where a program can write.
         .systemLibrary(name: "CLandlock", path: "Sources/System/CLandlock"),
         // OpenSSL's hashes, ciphers and keys.
@@ -112,8 +115,8 @@ let package = Package(
         module("Terminal", in: "Sources/Shared", ["Common"]),
         // YAML files as trees with line numbers.
         module("YAML", in: "Sources/Shared", ["CLibyaml", "Common"]),
-        // The rules of all command lines: errors in one line, and no password in the list of processes.
-        module("ToolArguments", in: "Sources/Shared", ["Common", "Terminal", argumentParser]),
+        // The rules of all programs: errors in one line, no password in the list of processes, and a report after a crash.
+        module("ToolArguments", in: "Sources/Shared", ["CCrashReport", "Common", "Terminal", argumentParser]),
         // A client of MySQL servers, what a server reports about itself, and what Kingbus needs from it.
         module(
             "MySQLClient", in: "Sources/Shared",
@@ -386,11 +389,6 @@ if let optimised = Context.environment["KINGBUS_OPTIMISED"] {
         "NodeServing", "NodeUpstream", "NodeConsensus", "NodePeers", "NodeStatus", "MySQLClient", "TestSupport", "SimulationTests",
     ]
     let all = package.targets.filter { $0.type == .regular || $0.type == .executable }.map(\.name) + ["SimulationTests"]
-    // A change of a job must be tested within two minutes, so these are compiled file by file; see scripts/swiftc.
-    let jobs = ["DataRecovery", "ClusterSetup", "Undo", "kingbus-ctl", "CtlTests", "FlashbackTests", "JobTests", "IntegrationTests"]
-    for target in package.targets where optimised == "hot" && jobs.contains(target.name) {
-        target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-no-whole-module-optimization"])]
-    }
     for target in package.targets where (optimised == "all" ? all : hot).contains(target.name) {
         if target.name == "CChecksums" {
             target.cSettings = (target.cSettings ?? []) + [.unsafeFlags(["-O2"])]
@@ -400,10 +398,18 @@ if let optimised = Context.environment["KINGBUS_OPTIMISED"] {
     }
 }
 
-// scripts/test --quick does not compile the tests that it would skip.
-if Context.environment["KINGBUS_QUICK"] == "1" { package.targets.removeAll { $0.name == "IntegrationTests" } }
+// A change of a job must be tested within two minutes, so these are compiled file by file; see scripts/swiftc.
+if isQuick || Context.environment["KINGBUS_OPTIMISED"] == "hot" {
+    let jobs = ["DataRecovery", "ClusterSetup", "Undo", "kingbus-ctl", "CtlTests", "FlashbackTests", "JobTests", "IntegrationTests"]
+    for target in package.targets where jobs.contains(target.name) {
+        target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-no-whole-module-optimization"])]
+    }
+}
 
-// scripts/demo builds only the programs that it runs.
+// scripts/test --quick does not compile the tests that it would skip.
+if isQuick { package.targets.removeAll { $0.name == "IntegrationTests" } }
+
+// scripts/demo and scripts/package build only the programs that they need, and no code of the tests.
 if let programs = Context.environment["KINGBUS_PROGRAMS"] {
     var needed = Set(programs.split(separator: " ").map(String.init))
     for target in package.targets.reversed() where needed.contains(target.name) {

@@ -190,7 +190,10 @@ struct BinlogInspect: ParsableCommand {
         MySQLURL.isURL(input) ? (try? MySQLURL(parsing: input).withoutPassword) ?? "a mysql:// URL" : input
     }
 
-    static func main() { runHidingPasswords() }
+    static func main() {
+        reportCrashes(of: "binlog-inspect")
+        runHidingPasswords()
+    }
 
     private static var threadCount: Int { max(1, min(8, sysconf(Int32(_SC_NPROCESSORS_ONLN)))) }
 

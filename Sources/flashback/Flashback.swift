@@ -126,6 +126,7 @@ struct Flashback: ParsableCommand {
     var logLevel = LogLevel.notice
 
     static func main() {
+        reportCrashes(of: "flashback")
         // The parser prints all options for each name of the help.
         let options = CommandLine.arguments.dropFirst().prefix { $0 != "--" }
         if options.contains("--help") || options.contains("-h") { return print(HelpText.short) }

@@ -53,6 +53,7 @@ struct KingbusCtl: AsyncParsableCommand {
 @main
 enum Main {
     static func main() async {
+        reportCrashes(of: "kingbus-ctl")
         signal(SIGPIPE, SIG_IGN)
         let arguments = Array(CommandLine.arguments.dropFirst())
         hidePasswordsInArguments(CommandLine.unsafeArgv, count: Int(CommandLine.argc))

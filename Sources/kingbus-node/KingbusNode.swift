@@ -178,6 +178,7 @@ struct KingbusNode: AsyncParsableCommand {
     var logFormat: LogLineFormat?
 
     static func main() async {
+        reportCrashes(of: "kingbus-node")
         // SIGHUP makes a running node read its options again. Until the node runs, the signal would end the process.
         signal(SIGHUP, SIG_IGN)
         var command = parsed(Array(CommandLine.arguments.dropFirst()))

@@ -29,6 +29,21 @@ extension IntegrationTests {
             #expect(try await run(script, in: folder) == ["5e+200 13", "cabs", "cabsf"])
         }
 
+        @Test("a crash prints addresses that resolve with the symbols, and the process dies from its signal")
+        func crash() async throws {
+            let folder = try TemporaryFolder("crash")
+            let ports = ["admin", "peer", "mysql"].map { "--\($0)-listen 127.0.0.1:\(FreePort.next())" }.joined(separator: " ")
+            let script = """
+                ulimit -c 0; objcopy --only-keep-debug "$2/kingbus-node" symbols; : >log
+                SWIFT_BACKTRACE=enable=no "$2/kingbus-node" --name n1 --data-dir data \(ports) 2>>log &
+                until grep -q 'ready for connections' log; do kill -0 $!; sleep 0.1; done
+                kill -ILL $!; wait $! || echo $?
+                grep -c '^kingbus-node .* has crashed' log
+                grep -oP 'kingbus-node\\(\\+\\K0x\\w+' log | addr2line --functions --exe symbols | sed -n 1p
+                """
+            #expect(try await run(script, in: folder) == ["132", "1", "report_crash"])
+        }
+
         @Test("the tarball installs, upgrades and removes Kingbus, and keeps the log and edited options", .needsOwnRoot)
         func tarball() async throws {
             let steps = """
@@ -111,6 +126,7 @@ extension IntegrationTests {
                     KINGBUS_BUILD=$PWD/programs checkout/scripts/package \(format) --output packages >/dev/null
                 done
                 (cd packages && sha256sum --check --quiet ./*.sha256)
+                tar -xf packages/kingbus-3.0.0-*.symbols.tar.xz; nm flashback.debug | grep -qw main
                 unshare --mount sh -ec '
                     mount -t tmpfs tmpfs layers; cd layers; mkdir upper work root
                     mount -t overlay overlay -o lowerdir=/,upperdir=upper,workdir=work root
