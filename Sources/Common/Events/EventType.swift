@@ -3,6 +3,9 @@
 /// Any value is possible: a type that only newer servers know keeps its number.
 /// Source: `Log_event_type` in MySQL's `binlog_event.h`. Only older servers write the types that are no longer listed there.
 /// Types from 160 on are MariaDB's (`log_event.h`).
+///
+/// A new type needs a decoder, and a decision in ``TransactionBoundary``, in `EventText` and `Printer` of `binlog-inspect`, and in
+/// `Planner` of `flashback`, which accepts a known type without a case. The tests list it in `EveryDecoder` and `EventScript`.
 public struct EventType: RawRepresentable, Hashable, Sendable {
     public var rawValue: UInt8
 

@@ -9,6 +9,11 @@ import Raft
 /// To `Raft`, this is only a network with a delay. An entry waits for a whole pause only if the other members commit it. If the faster
 /// follower slows down, the other follower gets the uncommitted entries after ``checkTime``, responds first, and from then on counts as the
 /// faster one.
+///
+/// A node of the standby region gets one message in each pause, even if it has readers. Any other follower with readers gets everything at
+/// once. If it and the leader are a quorum, the leader offers it each entry that is on the leader's disk, and the follower commits the
+/// entry when its own disk has it. That saves a round trip. Nothing is offered while the members change, and a read waits until the offered
+/// entries are committed at the leader.
 struct MessagePacer {
     /// What a member must get at once.
     enum Need {

@@ -2,6 +2,10 @@
 ///
 ///     let servers = try await client.call(API.servers).servers
 ///     try await client.request(API.adoptServer("db2"))
+///
+/// A new route gets a method in the protocol of its group, such as `MembersBackend`, which the group's type in `NodeOperations` or
+/// `NodeStatus` and the tests' `AdminFixture` implement. A new field of a response is optional, because nodes of the previous release do
+/// not send it.
 package enum API {
     // MARK: The node
 

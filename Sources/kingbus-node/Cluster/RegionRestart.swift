@@ -13,6 +13,8 @@ import NodeOperations
 ///
 /// The running parts cannot change their log's identity, so the process restarts, and recovers before it opens the log for them. The order
 /// is in the environment of that one start. After a crash, the node therefore does not leave its cluster unless it is asked again.
+///
+/// A learner's recovery drops its uncommitted entries, because the voters may have replaced them and rolled their transactions back.
 actor RegionRestart: RecoveringProcess {
     private static let variable: String = "_KINGBUS_REGION_LOST"
     private enum Order: String { case withArchive = "with-archive", withoutArchive = "without-archive" }

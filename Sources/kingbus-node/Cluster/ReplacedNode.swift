@@ -13,6 +13,10 @@ import NodeStatus
 
 /// What a node does after a higher generation has replaced its cluster: it saves that, responds to the new leader, and returns when that
 /// leader admits it. `Consensus` has stopped before, so the log no longer changes.
+///
+/// To return, the node restarts its process, and copies the whole log under a new identity. Segments with entries after the fork, or with
+/// transactions that the new log lacks, move to `abandoned/`. The earlier ones are deleted to make room, unless the new cluster's archive
+/// has a gap or begins later.
 actor ReplacedNode {
     /// The time for the response to leave, before the process restarts.
     private static let restartDelay: Duration = .milliseconds(200)

@@ -3,6 +3,22 @@ import Testing
 
 extension IntegrationTests {
     /// Random habits, settings, jobs and faults on real servers of each release.
+    ///
+    /// Each seed gives a site its ``Habit``s, server settings and ``Tuning``s, and a life: `apply`, episodes, and `leave`. An episode has a
+    /// job of one of two operators, one or two faults, or both. The operator knows no plan, and runs the commands of alerts in a shell. The
+    /// application uses the proxy, and these rules must hold for it:
+    ///
+    /// 1. Nothing is lost. Each confirmed commit is on every server, no row that was read vanishes, and all servers have equal rows. Only
+    ///    ``Excuses`` let the operator repeat the commits of a held server.
+    /// 2. If no commit ends for 10 seconds while a quorum of the nodes runs, an alert names the cause.
+    /// 3. Commits survive a fault that comes as soon as `healthy` is printed.
+    /// 4. After a repair or a restore that exits with code 0, each row is as before the incident, and keeps the application's later
+    ///    changes.
+    /// 5. If a quorum of the nodes and one sound server remain, writes return by themselves or by the command in a hint. A failover must
+    ///    not demand `--force` unless a confirmed commit is at risk.
+    /// 6. A visitor's request fails only between the start of a fault and the next `healthy`. A changed server setting, an operator's
+    ///    mistake, a switchover, a bypass and a restart of the proxy count as faults. A ``Workload`` does not.
+    /// 7. The row comparison reports no table whose rows are equal.
     @Suite("A site's year", .needsNamespaces) struct SiteYear {
         /// Those of the normal run, whose lives are short.
         private static let ordinarySeeds: [UInt64] = [11, 19]

@@ -13,6 +13,9 @@ import TestSupport
 ///
 /// The log is a list here, because ``Simulation`` checks the real one. Its leader can die at any time, and what it has asked of a server may
 /// happen long after that.
+///
+/// The seeds from 50,000 to 99,999 restore replicas from older copies, and remove semi-sync plugins. Those from 100,000 to 199,999 have two
+/// regions, as do some higher ones. A run that begins with seed 1 adds a tenth as many seeds with regions.
 final class FailoverSimulation {
     typealias Transaction = SimulatedServer.Transaction
 

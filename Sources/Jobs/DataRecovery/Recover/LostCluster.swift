@@ -6,6 +6,9 @@ import LogStore
 import NodeBase
 
 /// A cluster as the end of its archive shows it.
+///
+/// The floor and the numbers come from the archived settings, so they still count a lost segment. The last closed segment counts as not
+/// archived, because it may never have been read back.
 struct LostCluster: Sendable {
     /// If the listing is as recorded, only so many of the last segments are opened. An archive of years would delay the restore for hours.
     private static let openedSegments = 100

@@ -2,6 +2,9 @@
 ///
 /// Scripts and monitoring rules match the raw values, so a released one never changes. Reports and the log carry codes as text, because
 /// another release may have codes that this one does not know.
+///
+/// A new alert needs a subject, and a place in `CauseTable` if it causes other alerts or follows from one. If it is about commits that
+/// block or can be lost, it links to the runbook.
 package enum AlertCode: String, CaseIterable, Sendable {
     // MARK: The cluster and its nodes
 

@@ -5,6 +5,9 @@ import Common
 ///     floor ≤ archivedBelow      the segments in floor..<archivedBelow are in the store, and were read back
 ///
 /// A segment is named by the index of its first entry, here and in the store.
+///
+/// There is no manifest in the store: the sorted names of the objects are the catalog. A timeline is committed here before its
+/// `timeline.json` is written, so the store has no timeline that no cluster knows.
 package struct ArchiveSettings: Hashable, Sendable {
     /// One history of the log. Its objects have a prefix of their own in the store.
     package struct Timeline: Hashable, Sendable {

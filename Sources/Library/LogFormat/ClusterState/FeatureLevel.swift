@@ -12,6 +12,10 @@ import Common
 /// 1. Describe it at the highest level below. If that level is released already, add the next one, with its release.
 /// 2. Leave the field out of the encoding while it has its default value.
 /// 3. Write it only at its level. For a part of the settings, a line in ``ClusterSettings/additions`` is enough.
+///
+/// No code writes at a level below 8. A new leader raises an older log at once, even if a member is down. That is safe because a node
+/// refuses members of older releases. The node then waits instead of exiting: a script that upgrades host after host would otherwise stop
+/// two nodes of three. Old entries are never rewritten, because the hash chain and the archive depend on their bytes.
 public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// Entry kinds 1 to 7; fields 1 to 19 of ``LogState``, 1 to 10 of ``ClusterSettings`` and 1 of ``Membership``.
     case one = 1

@@ -4,6 +4,9 @@ import Common
 ///
 ///     let generation = Generation(after: highestSeen, at: now, random: .random(in: 0 ... .max))
 ///     "\(generation)"  // 1799402285-3fa9c1d27b00e412
+///
+/// There is no lease. An old cluster that meets nothing of the new one still confirms its own clients' commits. They are saved, and never
+/// merged.
 package struct Generation: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// That of a cluster which was never recovered.
     package static let first: Generation = Generation(time: 0, random: 0)

@@ -5,6 +5,11 @@ import Common
 /// MySQL's `gtid_executed` is ``executed``. Its `gtid_purged` is the ``executed`` of the first kept segment together with ``lost``. To fold
 /// an entry means to compute the state after it from the state before it. The result depends on nothing else, so all nodes with the same
 /// entries have the same state, and a node can compare a segment entry with its own state.
+///
+/// Old segments are never rewritten, so readers handle these cases for each segment:
+/// - A segment of 0.1.0 has no start time, no `server_uuid` and no variables of the upstream. Another server's files may begin within it.
+/// - Before 0.6.0, the files of a new upstream got no new names; see ``ServedNames``.
+/// - Before 0.7.0, a hold had only a text as its cause, and `refused-after` was not set.
 public struct LogState: Hashable, Sendable {
     /// Random, made with the first entry.
     public var clusterID: SourceID

@@ -16,6 +16,9 @@ import Common
 /// The client sends a hash of the password and the server's nonce. If the server asks for the password itself, the client sends it through
 /// TLS, or encrypted with the server's RSA key. caching_sha2_password asks at the first login after the server's start, and sha256_password
 /// always.
+///
+/// If the server has another ``Issuer`` than the known one, the client completes the login as an unknown user without a password, because
+/// MySQL blocks a host that aborts too many handshakes.
 public struct ClientHandshake: Sendable {
     /// Whether to encrypt the connection. The TLS layer decides whether the server's certificate is checked.
     public enum TLSMode: Hashable, Sendable {

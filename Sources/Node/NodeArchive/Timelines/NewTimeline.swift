@@ -5,6 +5,10 @@ import LogStore
 import NodeConsensus
 
 /// Decides what a new timeline continues, and what it hides. A log that continues the store's segments continues them.
+///
+/// `archive off` forgets the timelines. If the last entry of the store's newest timeline is in the nodes' log, the next `archive set` makes
+/// that timeline an ancestor. A purge that only the nodes' log has counts if all its segments are gone, and the store reaches as far as the
+/// archive did then. Otherwise the store may be a copy from before a mistake: its objects stay, and the rest is a gap.
 struct NewTimeline {
     let id: TimelineID
     /// The settings with the segments that it takes over; nil if it has no ancestors, and begins with the nodes' log.

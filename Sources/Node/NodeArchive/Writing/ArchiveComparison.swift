@@ -8,6 +8,18 @@ import NodeConsensus
 ///
 /// Each object after the recorded segments must end at a place of the committed log, with its chain. And no later timeline may continue one of ours,
 /// because its cluster needs the segments that our retention would delete.
+///
+/// The leader compares at a takeover, after a failure, before it records or deletes, and once a minute. It uploads a segment before the
+/// comparison. So if two clusters upload different ones, at least one of them sees the other's and pauses. A former leader may take its
+/// successor's objects for foreign ones, but it cannot commit the pause. A forced or restored cluster is paused from its first entry, so a
+/// copy for a test writes nothing.
+///
+/// The highest claimed generation wins, and then the latest timeline. Without conditional writes, three cases remain:
+/// - A paused cluster is not protected from the other one's retention. `archive resume` raises its `floor` to the first segment that is
+///   left.
+/// - A cluster may still delete segments that it had purged before the other one resumed. The daily check reports them as missing.
+/// - The loser's last segment stays beside the recorded one, and only the next segment shows which is right. If the right one is lost, a
+///   reader gets the other one before it fails.
 struct ArchiveComparison {
     /// The objects of the timeline from `archivedBelow` on. All are from this log.
     struct Objects {

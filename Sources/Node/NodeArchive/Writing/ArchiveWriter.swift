@@ -7,6 +7,9 @@ import NodeConsensus
 /// Carries out the steps of ``ArchiveDecision`` for one session of a leader. One thread uses it, and its calls block.
 ///
 ///     while let decision = writer.decision() { writer.perform(decision.next, decision) }
+///
+/// Pieces are not read back: S3 checks their MD5, and a reader their chain. An empty store may be a directory that is not mounted, so the
+/// leader reads `timeline.json` before each upload. Only `archive set` and `archive resume --force` write a timeline into an empty store.
 struct ArchiveWriter {
     /// After a proposal that was not committed.
     private static let racePauseMilliseconds: UInt64 = 200

@@ -1,4 +1,6 @@
 /// The judgement about one key after a ``Round``. Only this finds a difference.
+///
+/// Equal reads of the primary would not do alone, because a value can change and change back. Neither would the log, which lacks cascades.
 enum Verdict: Hashable {
     case equal
     case differs(Kind)

@@ -4,6 +4,8 @@ import LogStore
 import NodeConsensus
 
 /// Gives one dump its segments, one after the other: from the archive until the node's log has the next one, and then from there.
+///
+/// A dump in the node's log never returns to the archive, because purged files stay until it has read them.
 struct SegmentSupply {
     /// The next segment is opened when this many bytes of the current one are left. Opened much earlier, it could be replaced in the meantime.
     private static let prefetchBytes: UInt64 = 64 << 20

@@ -11,6 +11,13 @@ enum RecoveryPlace: Hashable, Sendable, CaseIterable {
 }
 
 /// What recovery does.
+///
+/// Each entry has the index that was durable when it was written. Damage up to this index is corruption: the node does not start, and
+/// changes nothing. Damage after it is an unfinished write, and is removed.
+///
+/// In an encrypted file, damage garbles the next block, and a damaged header the whole file. So recovery also accepts a durable mark
+/// without its entry's header, and a write of the hard state follows each new file. An intact header with an unknown fingerprint is not
+/// damage.
 enum RecoveryDecision: Hashable, Sendable {
     case keep
     /// Shortens the file to the intact entries.

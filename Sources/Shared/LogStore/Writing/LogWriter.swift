@@ -2,6 +2,12 @@ import Common
 import LogFormat
 
 /// Carries out writes. Nothing else changes the files of an open log. One thread at a time uses it.
+///
+/// A follower that lacks purged entries keeps its old log until the new first segment is complete, so a crash loses nothing that it has
+/// confirmed. If a write or an fsync fails, the process exits, because only a new read of the disk shows what was stored.
+///
+/// A segment's blocks are not written in advance. On ext4 without a journal, that saved no time. `mysqlbinlog` fails at a tail of zeros,
+/// and a copy of a file that is overwritten in place could look damaged, while a copy of a growing file is always a prefix of the log.
 final class LogWriter {
     private let directory: DataDirectory
     private let fileSystem: any FileSystem

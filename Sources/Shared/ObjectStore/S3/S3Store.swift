@@ -6,6 +6,9 @@ import Synchronization
 ///
 /// It uses only what all servers of this protocol have in common: no conditional requests, no checksums but MD5, and no deletion in batches.
 /// `Wire` has the formats, which need no network, and `Client` sends them.
+///
+/// Some servers check only `Content-MD5`, and others only the signed SHA-256, so a body has both. Redirects are not followed; the error
+/// names the right region instead.
 final class S3Store: ObjectStore {
     let url: StoreURL
     let bucket: Bucket

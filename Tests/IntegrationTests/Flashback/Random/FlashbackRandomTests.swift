@@ -3,6 +3,9 @@ import Testing
 
 extension IntegrationTests {
     /// Random tables and changes. ``RandomRun`` explains how to choose seeds and servers.
+    ///
+    /// With 300 cases, 75 % of the basic mix must be undone on the newest MySQL and MariaDB. Do not change that mix, because releases are
+    /// compared by it; add new cases to the wide mix.
     @Suite("Random flashback", .serialized) struct RandomFlashback {
         @Test("changes of random tables are undone exactly, or refused for what stands in their way")
         func random() async throws {
