@@ -137,7 +137,7 @@ let package = Package(
         module(
             "BinlogInput", in: "Sources/Shared",
             [
-                "Archive", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "ObjectStore", "Raft", "Terminal",
+                "Archive", "BinlogReader", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "ObjectStore", "Terminal",
                 argumentParser,
             ]),
 

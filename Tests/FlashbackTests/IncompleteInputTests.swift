@@ -121,17 +121,19 @@ import Testing
         let inputs = [directory.path]
         // A backup.
         #expect(try result("", inputs) == "1" && result("--until @00:59", inputs).contains("the inputs end with"))
-        for name in ["n2", "n1"] {
-            let log = try Log.open(directory: directory.path, options: LogOptions(name: "n1", newIncarnation: 5))
-            let vote = MemberID(name: name, incarnation: 5).rawValue
-            log.submit(LogWrite(hardState: StoredHardState(term: 1, vote: vote, commit: 2)))
-            _ = try log.step()
+        // A node that has lost the election, or is cut off, has stored the same vote as the leader.
+        let log = try Log.open(directory: directory.path, options: LogOptions(name: "n1", newIncarnation: 5))
+        log.submit(LogWrite(hardState: StoredHardState(term: 1, vote: MemberID(name: "n1", incarnation: 5).rawValue, commit: 2)))
+        _ = try log.step()
+        let lock = LeaderLock(directory: directory.path)
+        for leads in [false, true, false] {
+            lock.set(isHeld: leads)
             for options in ["", "--until @00:59"] {
                 let found = try result(options, inputs)
-                #expect(name == "n1" ? found == "1" : found.contains("is not the data directory of a running leader"), "\(found)")
+                #expect(leads ? found == "1" : found.contains("is not the data directory of a running leader"), "\(found)")
             }
-            log.stop()
         }
+        log.stop()
         #expect(try result("", inputs).contains("use --until '1970-01-01 00:01:40.000001 UTC'"))
         for options in ["--until @00:01:40.000001", "--gtid UUID:1"] { #expect(try result(options, inputs) == "1") }
     }

@@ -356,11 +356,13 @@ final class Node: Sendable {
                 sealer)
         }
         let firstSettings = committed.snapshot.state.settings
+        let leaderLock = LeaderLock(directory: log.directory)
         consensus.loop.execute { [configuration, handlers] in
             self.leadership.updateMayVote()
             consensus.isSecretExposed = self.observer.encryptionSurvey.value.exposedSecret != nil
             consensus.onFatal = { NodeFailure().end($0) }
             consensus.onIngestTermChange = { [self] term in
+                leaderLock.set(isHeld: term != nil)
                 if term != nil {
                     // Until now, the node may have used the last settings in its log, which may never have been committed.
                     secretRotation.applyPasswords(in: committed.snapshot.state.settings)
