@@ -14,13 +14,12 @@ import Testing
             endpoints: nodes, hasOwnAuthority: hasOwnAuthority, servers: zip(1..., addresses).map { ("db\($0)", $1) })
     }
 
-    @Test("the manual shows the configuration for the site of the short way")
-    func manual() throws {
+    @Test("the integration tests run the configuration that the quick start's cluster exports")
+    func fixture() throws {
         let root = (0..<3).reduce(URL(filePath: #filePath)) { url, _ in url.deletingLastPathComponent() }
-        let page = try String(contentsOf: root.appending(path: "docs/reference/load-balancers.md"), encoding: .utf8)
+        let fixture = try String(contentsOf: root.appending(path: "Tests/Fixtures/haproxy.cfg"), encoding: .utf8)
         let text = try Self.configuration(nodes: (1...3).map { "https://kb\($0):8707" }, "db1:3306", "db2:3306", "db3:3306").text
-        let block = text.split(separator: "\n", omittingEmptySubsequences: false).map { $0.isEmpty ? "" : "    \($0)" }
-        #expect(page.contains("\n\n" + block.joined(separator: "\n") + "\n"), "\(text)")
+        #expect(text == fixture, "\(text)")
     }
 
     @Test("IP addresses need no resolver, and nodes without TLS no CA")

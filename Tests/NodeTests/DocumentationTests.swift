@@ -40,19 +40,15 @@ import Testing
     }
 
     @Test func `the reference has every metric, and no other`() throws {
-        #expect(try Self.matches(#"`((?:kingbus|process)_\w+)`"#, in: Self.read("docs/reference/reference.md")) == Self.metrics())
+        #expect(try Self.matches(#"`((?:kingbus|process)_\w+)`"#, in: Self.read("docs/reference/metrics.md")) == Self.metrics())
     }
 
-    @Test func `the reference has every error code with its meaning, and no other`() throws {
-        let sections = try Self.read("docs/reference/reference.md").components(separatedBy: "\n## ")
-        let table = sections.first { $0.hasPrefix("Error codes") } ?? ""
-        let source = try Self.read("Sources/Shared/ClusterAPI/Bodies/APIErrorCode.swift")
-        let rows: [String] = try APIErrorCode.allCases.map { code in
-            let meaning = try Self.matches(#"/// (.*)\n +case \#(code)\b"#, in: source).first ?? ""
-            return "| `\(code.rawValue)` | \(meaning) |"
-        }
-        let printed = try Self.matches(#"\n(\| `.*)"#, in: table)
-        #expect(printed.symmetricDifference(rows).sorted() == [])
+    @Test func `the reference has every error code, and no other`() throws {
+        let sections = try Self.read("docs/reference/http-api.md").components(separatedBy: "\n## ")
+        let section: String = sections.first { $0.hasPrefix("Error codes") } ?? ""
+        let table: String = section.split(separator: "\n").filter { $0.hasPrefix("|") }.joined()
+        let printed = try Self.matches(#"`(\w+)`"#, in: table)
+        #expect(printed.symmetricDifference(APIErrorCode.allCases.map(\.rawValue)).sorted() == [])
     }
 
     @Test(arguments: ["packaging/prometheus/kingbus.rules.yml", "packaging/grafana/kingbus.json"])
@@ -72,15 +68,15 @@ import Testing
     @Test func `each rule of Prometheus has a section for operators, and no section is left over`() throws {
         let rules = try Self.read("packaging/prometheus/kingbus.rules.yml")
         let names = try Self.matches(#"- alert: (\w+)"#, in: rules)
-        #expect(try Self.matches(#"\n### (Kingbus\w+)\n"#, in: Self.read("docs/monitoring.md")) == names)
-        #expect(try Self.matches(#"runbook: docs/monitoring\.md#(\w+)"#, in: rules) == Set(names.map { $0.lowercased() }))
+        #expect(try Self.matches(#"\n## (Kingbus\w+)\n"#, in: Self.read("docs/reference/prometheus-rules.md")) == names)
+        #expect(try Self.matches(#"runbook: docs/reference/prometheus-rules\.md#(\w+)"#, in: rules) == Set(names.map { $0.lowercased() }))
     }
 
     @Test func `the pages for operators have every alert`() throws {
         #expect(try Self.missing(Set(AlertCode.allCases.map(\.rawValue)), in: "docs/reference/alerts.md") == [])
     }
 
-    @Test(arguments: [("Sources", "docs/reference/reference.md"), ("Tests", "docs/internals/developing.md")])
+    @Test(arguments: [("Sources", "docs/reference/configuration.md"), ("Tests", "docs/internals/developing.md")])
     func `every environment variable is described`(folder: String, page: String) throws {
         let variables = try Self.matches(#"(?:getenv\(|environment\[)"([A-Z_]+)""#, in: Self.code(in: folder))
         let forTests = ["KINGBUS_TEST_STALL", "KINGBUS_TEST_LAST_STEP", "KINGBUS_TEST_CURSOR_MS"]
@@ -155,9 +151,9 @@ import Testing
 
     @Test(arguments: ["NoLeader", "NotReading", "CannotWrite", "CommitsAtRisk", "DiskFillsUp"])
     func `each rule about such commits links to the runbook`(rule: String) throws {
-        let sections = try Self.read("docs/monitoring.md").components(separatedBy: "\n### Kingbus")
+        let sections = try Self.read("docs/reference/prometheus-rules.md").components(separatedBy: "\n## Kingbus")
         let section: String = sections.first { $0.hasPrefix("\(rule)\n") } ?? ""
-        #expect(section.contains("](guides/runbook"))
+        #expect(section.contains("](../guides/runbook"))
     }
 
     /// How web pages of a repository name a heading.

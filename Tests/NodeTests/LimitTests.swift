@@ -137,11 +137,9 @@ import Testing
     }
 
     @Test func `the reference has every limit with its value`() throws {
-        let page = try Self.read("docs/reference/reference.md")
-        let start = try #require(page.firstRange(of: "\n## Limits\n")).upperBound
-        let section = page[start...].prefix(upTo: page[start...].firstRange(of: "\n## ")?.lowerBound ?? page.endIndex)
+        let page = try Self.read("docs/reference/limits.md")
         var found: [String: String] = [:]
-        for line in section.split(separator: "\n") where line.hasPrefix("| ") {
+        for line in page.split(separator: "\n") where line.hasPrefix("| ") {
             let cells = line.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }
             found[cells[0]] = cells[1]
         }

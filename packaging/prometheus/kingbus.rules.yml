@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/monitoring.md has a section for each.
+# Alert rules for Prometheus. docs/reference/prometheus-rules.md has a section for each.
 #
 # They expect the scrape job `kingbus`, with all nodes as its targets. Clusters with names can share that job: their metrics have the label
 # `cluster`. A cluster without a name needs a job of its own; then change job="kingbus" to job=~"one|two".
@@ -12,7 +12,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The node {{ $labels.instance }} is unreachable."
-          runbook: docs/monitoring.md#kingbusnodedown
+          runbook: docs/reference/prometheus-rules.md#kingbusnodedown
 
       - alert: KingbusNoLeader
         # The other parts count if no node of a cluster answers. `up` does not have the label `cluster`.
@@ -25,7 +25,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The cluster has no leader, so no binlog events are stored."
-          runbook: docs/monitoring.md#kingbusnoleader
+          runbook: docs/reference/prometheus-rules.md#kingbusnoleader
 
       - alert: KingbusNotReading
         expr: max by (job, cluster, exported_cluster) (kingbus_upstream_running) == 0
@@ -33,7 +33,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Kingbus is not reading the primary's binlog."
-          runbook: docs/monitoring.md#kingbusnotreading
+          runbook: docs/reference/prometheus-rules.md#kingbusnotreading
 
       - alert: KingbusCannotWrite
         expr: max by (job, cluster, exported_cluster, code) (kingbus_alerts{code=~"no_primary|primary_gone|primary_closed|primary_stuck|recovery_waits"}) > 0
@@ -41,7 +41,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Clients cannot write: {{ $labels.code }}."
-          runbook: docs/monitoring.md#kingbuscannotwrite
+          runbook: docs/reference/prometheus-rules.md#kingbuscannotwrite
 
       - alert: KingbusCommitsAtRisk
         expr: max by (job, cluster, exported_cluster, code) (kingbus_alerts{code=~"bypass|primary_login|primary_semi_sync|server_writable|upstream_other_transactions|transactions_abandoned"}) > 0
@@ -49,14 +49,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Commits can be lost: {{ $labels.code }}."
-          runbook: docs/monitoring.md#kingbuscommitsatrisk
+          runbook: docs/reference/prometheus-rules.md#kingbuscommitsatrisk
 
       - alert: KingbusPrimaryReplaced
         expr: max by (job, cluster, exported_cluster) (kingbus_primary_epoch) > max by (job, cluster, exported_cluster) (kingbus_primary_epoch offset 15m)
         labels: { severity: info }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The MySQL primary has changed (failover or switchover)."
-          runbook: docs/monitoring.md#kingbusprimaryreplaced
+          runbook: docs/reference/prometheus-rules.md#kingbusprimaryreplaced
 
       - alert: KingbusBehindPrimary
         expr: max by (job, cluster, exported_cluster) (kingbus_upstream_lag_seconds) > 30
@@ -64,7 +64,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Kingbus is {{ $value | humanizeDuration }} behind the primary."
-          runbook: docs/monitoring.md#kingbusbehindprimary
+          runbook: docs/reference/prometheus-rules.md#kingbusbehindprimary
 
       - alert: KingbusReplicaBehind
         expr: max by (job, cluster, exported_cluster, user, server_uuid) (kingbus_replica_lag_seconds) > 60
@@ -72,7 +72,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is {{ $value | humanizeDuration }} behind."
-          runbook: docs/monitoring.md#kingbusreplicabehind
+          runbook: docs/reference/prometheus-rules.md#kingbusreplicabehind
 
       - alert: KingbusReplicaGone
         # A node that was started again does not remember the replicas that it had. The primary is not meant to be connected, and
@@ -85,7 +85,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is not connected to any node."
-          runbook: docs/monitoring.md#kingbusreplicagone
+          runbook: docs/reference/prometheus-rules.md#kingbusreplicagone
 
       - alert: KingbusConsumerBehind
         expr: max by (job, cluster, exported_cluster, consumer) (kingbus_consumer_held_bytes / kingbus_consumer_hold_bytes) > 0.8
@@ -93,7 +93,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The binlogs that {{ $labels.consumer }} needs may soon be purged."
-          runbook: docs/monitoring.md#kingbusconsumerbehind
+          runbook: docs/reference/prometheus-rules.md#kingbusconsumerbehind
 
       - alert: KingbusArchiveBehind
         # The nodes' own alert allows for a long --interval.
@@ -102,7 +102,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The archive is {{ $value | humanizeDuration }} behind, and the nodes cannot purge the cluster log."
-          runbook: docs/monitoring.md#kingbusarchivebehind
+          runbook: docs/reference/prometheus-rules.md#kingbusarchivebehind
 
       - alert: KingbusNotRecoverable
         # A cluster without any drill does not have this metric.
@@ -111,7 +111,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}No verified backup is known that can be rolled forward to the current time."
-          runbook: docs/monitoring.md#kingbusnotrecoverable
+          runbook: docs/reference/prometheus-rules.md#kingbusnotrecoverable
 
       - alert: KingbusDiskFillsUp
         expr: >-
@@ -121,7 +121,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} will soon be too full to store events."
-          runbook: docs/monitoring.md#kingbusdiskfillsup
+          runbook: docs/reference/prometheus-rules.md#kingbusdiskfillsup
 
       - alert: KingbusSlowDisk
         expr: histogram_quantile(0.99, sum by (job, cluster, exported_cluster, instance, le) (rate(kingbus_fsync_seconds_bucket[5m]))) > 0.1
@@ -129,7 +129,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Disk writes (fsync) on {{ $labels.instance }} take up to {{ $value | humanizeDuration }}."
-          runbook: docs/monitoring.md#kingbusslowdisk
+          runbook: docs/reference/prometheus-rules.md#kingbusslowdisk
 
       - alert: KingbusSlowCommits
         expr: histogram_quantile(0.99, sum by (job, cluster, exported_cluster, le) (rate(kingbus_commit_seconds_bucket[5m]))) > 0.5
@@ -137,14 +137,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Storing events on a quorum of nodes takes up to {{ $value | humanizeDuration }}."
-          runbook: docs/monitoring.md#kingbusslowcommits
+          runbook: docs/reference/prometheus-rules.md#kingbusslowcommits
 
       - alert: KingbusLeaderChanges
         expr: round(max by (job, cluster, exported_cluster) (increase(kingbus_leader_changes_total[1h]))) > 4
         labels: { severity: warning }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The leader has changed {{ $value | humanize }} times in an hour."
-          runbook: docs/monitoring.md#kingbusleaderchanges
+          runbook: docs/reference/prometheus-rules.md#kingbusleaderchanges
 
       - alert: KingbusLimitReached
         # The nodes' own alerts may end before KingbusNeedsAttention fires.
@@ -152,7 +152,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The node {{ $labels.instance }} has reached its limit of {{ $labels.limit }}."
-          runbook: docs/monitoring.md#kingbuslimitreached
+          runbook: docs/reference/prometheus-rules.md#kingbuslimitreached
 
       - alert: KingbusCertificateExpires
         # The nodes warn later about certificates that only live for days.
@@ -165,7 +165,7 @@ groups:
           summary: >-
             The --{{ $labels.option }} certificate on {{ $labels.instance }}
             {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}.
-          runbook: docs/monitoring.md#kingbuscertificateexpires
+          runbook: docs/reference/prometheus-rules.md#kingbuscertificateexpires
 
       - alert: KingbusMixedReleases
         expr: count by (job, cluster, exported_cluster) (count by (job, cluster, exported_cluster, version) (kingbus_build_info)) > 1
@@ -173,7 +173,7 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The nodes run different releases."
-          runbook: docs/monitoring.md#kingbusmixedreleases
+          runbook: docs/reference/prometheus-rules.md#kingbusmixedreleases
 
       - alert: KingbusNeedsAttention
         expr: >-
@@ -183,4 +183,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Kingbus reports {{ $labels.code }}."
-          runbook: docs/monitoring.md#kingbusneedsattention
+          runbook: docs/reference/prometheus-rules.md#kingbusneedsattention

@@ -1,4 +1,4 @@
-# The part of scripts/day for docs/guides/failover.md, docs/guides/after-failover.md and docs/guides/rejoin.md.
+# The part of scripts/day for docs/guides/failover.md, docs/guides/load-balancers.md and docs/guides/rejoin.md.
 # shellcheck shell=bash
 
 failover_part() {
@@ -18,8 +18,8 @@ for last; do :; done
 case $last in *UPDATE*) echo "$last" | sed -n "s/.*SET hostname = '\(.*\)', .*/\1/p" >~/primary ;; esac
 END
     on desk chmod +x /home/admin/bin/mysql
-    run desk docs/guides/after-failover.md "Follow the primary without the proxy"
-    open_terminal desk proxy docs/guides/after-failover.md ProxySQL 1
+    run desk docs/guides/load-balancers.md "Follow the primary without the proxy"
+    open_terminal desk proxy docs/guides/load-balancers.md ProxySQL 1
     follow_proxy &
 
     say "Change the primary on request"

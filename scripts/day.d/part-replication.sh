@@ -42,7 +42,7 @@ users_part() {
 tools_part() {
     say "Change-data tools"
     run desk docs/guides/replication.md "CDC tools"
-    with 's/NAME/cdc/' inline desk docs/monitoring.md "kingbus-ctl -c shop consumers add NAME --hold-bytes 100GiB"
+    with 's/NAME/cdc/' inline desk docs/reference/prometheus-rules.md "kingbus-ctl -c shop consumers add NAME --hold-bytes 100GiB"
 }
 
 primary_part() {

@@ -61,9 +61,9 @@ enum Promtool {
         let groups = "{\"groups\": [{\"name\": \"dashboard\", \"rules\": [\(records.joined(separator: ", "))]}]}"
         try await Command.succeed(promtool, ["check", "rules", try folder.write(groups, to: "dashboard.yml")])
 
-        let manual = try String(contentsOfFile: "\(Repository.root)/docs/guides/watch.md", encoding: .utf8)
+        let manual = try String(contentsOfFile: "\(Repository.root)/docs/guides/monitoring.md", encoding: .utf8)
         guard let configuration = manual.components(separatedBy: "\n\n").first(where: { $0.hasPrefix("    scrape_configs:") }) else {
-            throw CommandFailed(description: "docs/guides/watch.md has no scrape_configs")
+            throw CommandFailed(description: "docs/guides/monitoring.md has no scrape_configs")
         }
         try await Command.succeed(
             promtool, ["check", "config", "--syntax-only", try folder.write(configuration + "\n", to: "prometheus.yml")])

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    /// The manual's section for writers, held at the moment in which only `is_primary` has the results of the first checks.
+    /// The exported section for writers, held at the moment in which only `is_primary` has the results of the first checks.
     @Suite("HAProxy's choice of the primary", .needsHAProxy)
     struct BalancerChoice {
         @Test("writers reach only the primary while the replicas still count as up", arguments: [true, false])
@@ -14,8 +14,8 @@ extension IntegrationTests {
 
         /// - Parameter primary: empty if no check has succeeded.
         private func expectWriters(at primary: String, isInDNS: Bool) async throws {
-            let manual = try ManualPage.block(with: "listen primary", in: "reference/load-balancers")
-            var writers = String(try #require(manual.firstMatch(of: /listen primary\n( +.+\n)+/)).0)
+            let exported = try HAProxy.exportedConfiguration()
+            var writers = String(try #require(exported.firstMatch(of: /listen primary\n( +.+\n)+/)).0)
             let port = FreePort.next()
             writers.replace("bind :3306", with: "bind 127.0.0.1:\(port)")
             writers.replace(/\ track \S+| resolvers .*/, with: "")

@@ -5,7 +5,7 @@ import Testing
 
 /// A real HAProxy on the machine of the clients. It stops when the last reference is released.
 ///
-/// It has the configuration of `docs/reference/load-balancers.md`. `HAProxyConfigurationTests` shows that `export --haproxy` prints the same.
+/// It has the configuration of `Tests/Fixtures/haproxy.cfg`. `HAProxyConfigurationTests` shows that `export --haproxy` prints the same.
 final class HAProxy: Sendable {
     static let program = "/usr/sbin/haproxy"
     private static let installed = Task {
@@ -26,6 +26,11 @@ final class HAProxy: Sendable {
 
     /// Whether it is installed, or its package can be installed.
     static var isAvailable: Bool { get async { await installed.value } }
+
+    /// What `export --haproxy` prints for the cluster of the quick start.
+    static func exportedConfiguration() throws -> String {
+        try String(contentsOfFile: Repository.root + "/Tests/Fixtures/haproxy.cfg", encoding: .utf8)
+    }
 
     /// Starts it, and waits until it connects clients to the primary.
     static func start(for site: Site) async throws -> HAProxy {
@@ -56,7 +61,7 @@ final class HAProxy: Sendable {
         }
     }
 
-    /// The manual's configuration needs TLS, but the admin ports of the tests' nodes have none.
+    /// The exported configuration needs TLS, but the admin ports of the tests' nodes have none.
     ///
     /// - Parameter certificates: with them, HAProxy itself adds TLS in front of each node. That front would accept connections for a dead node, and
     ///   HAProxy would not try the next one. So sites in which nodes fail give nil, and their checks use no TLS.
@@ -70,8 +75,8 @@ final class HAProxy: Sendable {
         ]
         let tls = " ssl verify required ca-file "
         replacements[tls + "/etc/haproxy/kingbus.pem"] = certificates == nil ? "" : tls + folder.path("ca.pem")
-        // The manual has three servers.
-        var configuration = try ManualPage.block(with: "listen primary", in: "reference/load-balancers")
+        // The file has three servers.
+        var configuration = try HAProxy.exportedConfiguration()
         if site.names.count < 3 { configuration.replace(/\ *(use-)?server db3.*\n/, with: "") }
         for name in site.names { replacements["\(name):3306"] = "\(site.address(of: name)):\(site[name].port)" }
         for (number, node) in zip(1..., site.cluster.nodes) {
@@ -93,7 +98,7 @@ final class HAProxy: Sendable {
         }
         for (text, replacement) in replacements {
             guard configuration.contains(text) else {
-                throw CommandFailed(description: "docs/reference/load-balancers.md does not configure \(text)")
+                throw CommandFailed(description: "Tests/Fixtures/haproxy.cfg does not configure \(text)")
             }
             configuration = configuration.replacing(text, with: replacement)
         }

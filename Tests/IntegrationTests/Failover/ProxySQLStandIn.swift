@@ -2,7 +2,7 @@ import Foundation
 import Glibc
 import TestSupport
 
-/// Runs the script of `docs/guides/after-failover.md` with a `mysql` that imitates the admin port of ProxySQL. Like that port, it keeps its tables in
+/// Runs the script of `docs/guides/load-balancers.md` with a `mysql` that imitates the admin port of ProxySQL. Like that port, it keeps its tables in
 /// SQLite. The script stops when the last reference is released.
 final class ProxySQLStandIn: Sendable {
     private static let client = """
@@ -34,7 +34,7 @@ final class ProxySQLStandIn: Sendable {
         try await Command.succeed("/usr/bin/env", ["python3", mysql, tables.joined() + row])
         let (executable, arguments) = try site.cluster.controlCommand([])
         // The script's shell waits for its pipeline. With `exec`, the end of the process closes the pipe, and so ends the loop.
-        let text = try ManualPage.block(with: "mysql_servers", in: "guides/after-failover")
+        let text = try ManualPage.block(with: "mysql_servers", in: "guides/load-balancers")
             .replacing("kingbus-ctl -c shop", with: "exec \(executable)")
             .replacing(" | while", with: " \(arguments.joined(separator: " ")) > >(while")
         script = try ChildProcess(

@@ -1,4 +1,4 @@
-{{/* The configuration of docs/reference/load-balancers.md, for names whose addresses change. */}}
+{{/* The configuration of kingbus-ctl export --haproxy, for names whose addresses change. */}}
 {{- define "kingbus.haproxy" -}}
 {{- $connections := .Values.primary.maxConnections | default 4000 | int -}}
 {{- $servers := required "primary.enabled needs cluster.servers" (.Values.cluster).servers -}}
