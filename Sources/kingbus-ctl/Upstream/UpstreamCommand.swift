@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import Job
+import LogFormat
 
 struct UpstreamCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -85,8 +86,17 @@ struct UpstreamCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Resume reading from the upstream.")
 
         @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var confirmation: Confirmation
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+            // The next dump begins after a transaction without a GTID. Any other start loses nothing, and needs no consent.
+            let skips = try await client.call(API.status).alerts.contains { $0.has(.upstreamAnonymousTransaction) }
+            if skips || confirmation.dryRun {
+                let loss = "Skips a transaction without a GTID; the cluster log and its replicas will never get it"
+                guard try connection.dialogue(with: confirmation).allows(skips ? loss : "Resumes reading from the upstream") else {
+                    return .success
+                }
+            }
             try print(try await client.request(API.startUpstream)) { "upstream started\n" }
             return .success
         }

@@ -104,6 +104,12 @@ extension IntegrationTests {
             try await primary.execute("INSERT INTO shop.t VALUES (6)")
             let blocked = try await behind.waitForUpstream("blocked", alert: "upstream_anonymous_transaction")
             #expect(blocked.executedGTIDSet == held)
+
+            let (ctl, start) = (try Repository.program("kingbus-ctl"), ["upstream", "start", "--admin", behind.adminURL])
+            let refused = try await Command.run(ctl, start)
+            #expect(refused.status == .code(64) && refused.errors.contains("without a GTID"), "\(refused.errors)")
+            try await Command.succeed(ctl, start + ["--yes"])
+            try await behind.waitToHold(try await primary.executedGTIDSet())
         }
 
         @Test("an upstream that purged what is needed blocks under the missing GTIDs, and what is stored is served on")
