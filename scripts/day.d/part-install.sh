@@ -46,7 +46,8 @@ install_part() {
     inline kb4 docs/guides/install.md "sudo systemctl reload kingbus@shop"
     inline kb4 docs/guides/install.md "sudo apt remove kingbus"
     inline kb4 docs/guides/install.md "sudo apt purge kingbus"
-    on kb4 test ! -e /var/lib/kingbus || fail "apt purge has left /var/lib/kingbus"
+    on kb4 test -e /var/lib/kingbus/identity || fail "apt purge has deleted the log"
+    on kb4 rm -r /var/lib/kingbus
 }
 
 cluster_part() {

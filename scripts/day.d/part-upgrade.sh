@@ -9,6 +9,7 @@ upgrade_part() {
     primary=$(<"$folder/primary")
     for machine in "${nodes[@]}"; do
         inline "$machine" docs/guides/install.md "sudo apt purge kingbus"
+        on "$machine" rm -r /var/lib/kingbus
         on "$machine" sh -c 'rm /home/admin/kingbus_*.deb'
     done
     sql "$primary" "SET PERSIST rpl_semi_sync_source_enabled = OFF"
