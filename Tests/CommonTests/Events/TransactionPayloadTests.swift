@@ -177,4 +177,18 @@ import Testing
         #expect(head.payloadOffset + Int(head.payloadSize) + 4 == bytes.count)
         #expect(head.payload.byteCount == 45 - head.payloadOffset)
     }
+
+    @Test("a payload that is left half read does not affect the next one")
+    func abandoned() throws {
+        let (first, second) = (Self.event(Self.compressed(Self.inner([10, 300_000]))), Self.inner([30]))
+        for _ in 0..<20 {
+            do {
+                let head = try TransactionPayloadEvent(decoding: first.span.bytes, checksum: .crc32)
+                var reader = try TransactionPayloadReader(head)
+                var input = ByteReader(head.payload)
+                _ = try reader.next(&input)
+            }
+            #expect(try events(Self.event(Self.compressed(second))) == [second])
+        }
+    }
 }

@@ -23,8 +23,6 @@ public struct TransactionPayloadReader: ~Copyable {
     /// Longest event that is accepted, in bytes: MySQL's limit for a packet.
     public static let maxEventBytes = 1 << 30
 
-    private static let minBufferBytes = 128 << 10
-
     /// The result of ``next(_:)``.
     public enum Step: Hashable, Sendable {
         /// The next event is in ``TransactionPayloadReader/event``.
@@ -35,7 +33,7 @@ public struct TransactionPayloadReader: ~Copyable {
         case end
     }
 
-    private let context: OpaquePointer?
+    private let isCompressed: Bool
     private let maxEventBytes: Int
     /// Compressed bytes that are still to come.
     private var payloadLeft: UInt64
@@ -46,7 +44,8 @@ public struct TransactionPayloadReader: ~Copyable {
     /// Whether zstd may still have decompressed bytes that did not fit into the buffer.
     private var mayHoldBack = false
 
-    private var buffer: UnsafeMutableRawBufferPointer
+    private var workspace: PayloadWorkspace
+    private var buffer: UnsafeMutableRawBufferPointer { workspace.buffer }
     /// The decompressed bytes from the current event on are `buffer[start..<end]`.
     private var start = 0
     private var end = 0
@@ -58,26 +57,18 @@ public struct TransactionPayloadReader: ~Copyable {
     public init(
         _ event: borrowing TransactionPayloadEvent, maxEventBytes: Int = TransactionPayloadReader.maxEventBytes
     ) throws(CodecError) {
-        self.maxEventBytes = maxEventBytes
-        switch event.compression {
-        case .zstd:
-            guard let context = ZSTD_createDCtx() else { fatalError("out of memory") }
-            ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, Int32(Self.maxWindowLog))
-            self.context = context
-        case .none: context = nil
-        default:
+        guard event.compression == .zstd || event.compression == .none else {
             throw CodecError(
                 .unsupported, at: EventHeader.byteCount, "unknown transaction payload compression type \(event.compression.rawValue)")
         }
+        self.maxEventBytes = maxEventBytes
+        isCompressed = event.compression == .zstd
         payloadLeft = event.payloadSize
         uncompressedSize = event.uncompressedSize
-        buffer = .allocate(byteCount: Self.minBufferBytes, alignment: 16)
+        workspace = .acquire()
     }
 
-    deinit {
-        ZSTD_freeDCtx(context)
-        buffer.deallocate()
-    }
+    deinit { workspace.release(afterDecompressing: produced) }
 
     /// The current event: header and body.
     public var event: RawSpan {
@@ -106,7 +97,7 @@ public struct TransactionPayloadReader: ~Copyable {
             makeRoom(forEventOf: Int(header?.eventLength ?? 0))
             let before = end
             let space = UnsafeMutableRawBufferPointer(rebasing: buffer[end...])
-            if context == nil { try copy(&input, into: space) } else { try decompress(&input, into: space) }
+            if isCompressed { try decompress(&input, into: space) } else { try copy(&input, into: space) }
             produced += UInt64(end - before)
             if let uncompressedSize, produced > uncompressedSize {
                 throw failure(.invalid, "the transaction payload exceeds its declared size of \(uncompressedSize) bytes")
@@ -135,11 +126,11 @@ public struct TransactionPayloadReader: ~Copyable {
         guard end == buffer.count else { return }
         let kept = UnsafeRawBufferPointer(rebasing: buffer[start..<end])
         if kept.count > buffer.count / 2 {
-            let size = min(buffer.count * 2, max(length, buffer.count) + Self.minBufferBytes)
+            let size = min(buffer.count * 2, max(length, buffer.count) + PayloadWorkspace.minBufferBytes)
             let larger = UnsafeMutableRawBufferPointer.allocate(byteCount: size, alignment: 16)
             larger.copyMemory(from: kept)
             buffer.deallocate()
-            buffer = larger
+            workspace.buffer = larger
         } else {
             buffer.copyMemory(from: kept)
         }
@@ -163,7 +154,7 @@ public struct TransactionPayloadReader: ~Copyable {
         repeat {
             (used, result) = piece.withUnsafeBytes { bytes in
                 var source = ZSTD_inBuffer(src: bytes.baseAddress, size: bytes.count, pos: used)
-                let result = ZSTD_decompressStream(context, &output, &source)
+                let result = ZSTD_decompressStream(workspace.context, &output, &source)
                 return (source.pos, result)
             }
             guard ZSTD_isError(result) == 0 else {
