@@ -393,7 +393,7 @@ import Testing
         let rowsOfPair = try #require(shown.firstIndex { $0.hasPrefix("+ id=1, d=") })
         // With new ids each time, and with the first one in between.
         var file = Array(bytes[..<events[first].range.lowerBound])
-        let rounds = RowDecoder.maxTables * 3 / 2
+        let rounds = RowDecoder.maxTables / 2
         for round in 0..<rounds {
             for var event in pair {
                 event.store(littleEndian: UInt32(round % 3 == 0 ? 1_000_000 : round), at: EventHeader.byteCount)

@@ -161,6 +161,6 @@ import Testing
         work.bytes.append(file.bytes.span.bytes.extracting(start..<file.bytes.count))
         work.addEvent(0..<work.bytes.count, offset: 4, isUncommitted: false)
         try printer.print(work, in: pipeline)
-        #expect(printer.tables.count <= RowDecoder.maxTables)
+        #expect(printer.tables.count <= RowDecoder.maxTables / 4)
     }
 }

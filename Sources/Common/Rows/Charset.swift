@@ -28,7 +28,10 @@ public enum Charset: UInt8, Hashable, Sendable, CaseIterable {
     public var someCollation: UInt64? { Self.collations.first { $0.0 == self }?.1.first.map(UInt64.init) }
 
     /// The name, as SQL has it.
-    public var name: String { "\(self)" }
+    public var name: String { Self.names[Int(rawValue)] }
+
+    /// Reflection is too slow for each value.
+    private static let names: [String] = allCases.map { "\($0)" }
 
     /// Whether bytes below 0x80 are ASCII, unless they are the second half of a character.
     public var isASCIISuperset: Bool {

@@ -22,32 +22,62 @@
 public struct RowDecoder {
     /// The table id of an event that has no rows and only ends a statement.
     @inlinable public static var dummyTableID: UInt64 { 0xffff_ffff_ffff }
-    /// The most tables that are kept, and the most columns of all these tables together. Servers map far fewer in one statement.
-    public static let maxTables = 4096
-    public static let maxColumns = 1 << 16
+    /// The most tables that are kept, and the most columns of all these tables together: about 100 MB. Tables with the same columns share
+    /// them. Servers map far fewer in one statement.
+    public static let maxTables = 1 << 15
+    public static let maxColumns = 1 << 18
 
     private let checksum: ChecksumAlgorithm
     private let format: FormatDescriptionEvent
     private let isMariaDB: Bool
     private let namesLabels: Bool
     private var tables = TableCache<Table>(maxCount: maxTables, maxWeight: maxColumns)
+    private var shapes: TableShapes = TableShapes()
 
     /// A mapped table, with the bytes of its last TABLE_MAP and of the head of its last row event. The next events often begin with the same
     /// bytes, and comparing bytes is cheaper than decoding them.
     private final class Table {
+        private static let maxEarlierHeads: Int = 3
+
         let map: TableMapEvent
         let id: UInt64
         /// The body of the TABLE_MAP.
         let body: [UInt8]
-        @exclusivity(unchecked) var rows: RowsHead?
+        let shared: SharedColumns?
+        @exclusivity(unchecked) private(set) var rows: RowsHead?
+        /// The heads before ``rows``. Applications insert, update and delete by turns.
+        @exclusivity(unchecked) private var earlierHeads: [RowsHead] = []
 
-        init(_ map: TableMapEvent, body: [UInt8]) {
+        init(_ map: TableMapEvent, body: [UInt8], shared: SharedColumns?) {
+            self.shared = shared
             self.map = map
             id = map.tableID
             self.body = body
         }
 
         func has(body other: RawSpan) -> Bool { other.byteCount == body.count && other.begins(with: body) }
+
+        /// Its memory, in columns. The body takes as much as a column for each 256 bytes.
+        var weight: Int { shared == nil ? map.columns.count : min(map.columns.count, 1 + body.count / 256) }
+
+        /// The known head with which the body of a row event begins; nil if there is none.
+        @inline(__always)
+        func head(of body: RawSpan, _ type: EventType) -> RowsHead? {
+            if let rows, rows.begins(body, of: type) { return rows }
+            for index in earlierHeads.indices where earlierHeads[index].begins(body, of: type) { return earlierHeads[index] }
+            return nil
+        }
+
+        /// The plan of a known head that fits an event; nil if there is none.
+        func plan(for event: RowsEvent) -> RowPlan? {
+            rows?.plan.fits(event) == true ? rows?.plan : earlierHeads.last { $0.plan.fits(event) }?.plan
+        }
+
+        func add(_ head: RowsHead) {
+            guard let earlier = exchange(&rows, with: head) else { return }
+            if earlierHeads.count == Self.maxEarlierHeads { earlierHeads.removeFirst() }
+            earlierHeads.append(earlier)
+        }
     }
 
     /// - Parameter namesLabels: Whether ``ValueFormat/sql`` writes ENUM and SET values as labels, if the labels are known, and not as numbers.
@@ -72,15 +102,17 @@ public struct RowDecoder {
     ) throws(CodecError) -> TableMapEvent {
         let checksum = checksum ?? self.checksum
         if let known = try known(event, checksum) { return known.map }
-        var map = try TableMapEvent(
-            decoding: event, checksum: checksum, tableIDByteCount: tableIDByteCount(.tableMap), isMariaDB: isMariaDB)
-        adjust(&map)
+        let body = try eventBody(event, is: .tableMap, checksum: checksum)
+        let (map, shared) = try shapes.table(in: body, tableIDByteCount: tableIDByteCount(.tableMap), isMariaDB: isMariaDB, adjust: adjust)
         if tables.find(map.tableID)?.map != map {
-            let body = try eventBody(event, is: .tableMap, checksum: checksum).array
-            tables.insert(Table(map, body: body), for: map.tableID, weight: map.columns.count)
+            let table = Table(map, body: body.array, shared: shared)
+            tables.insert(table, for: map.tableID, weight: table.weight)
         }
         return map
     }
+
+    /// The columns of a table that was added; nil if it shares them with no other table.
+    package mutating func sharedColumns(of id: UInt64) -> SharedColumns? { tables.find(id)?.shared }
 
     /// The table id of a TABLE_MAP event, if the event equals the last one of its table and need not be added again; else nil.
     public mutating func knownTable(_ event: RawSpan, checksum: ChecksumAlgorithm? = nil) throws(CodecError) -> UInt64? {
@@ -98,6 +130,15 @@ public struct RowDecoder {
 
     /// Forgets every table. Call this before another file: the same table id may mean another table there.
     public mutating func forgetTables() { tables.removeAll() }
+
+    /// Takes over the ``SharedColumns`` of the decoder of an earlier file, before any table is added. That decoder must not be used again.
+    ///
+    /// - Returns: false if they do not fit this decoder, or leave no room for others.
+    package mutating func inheritColumns(from earlier: RowDecoder) -> Bool {
+        guard earlier.isMariaDB == isMariaDB, earlier.namesLabels == namesLabels, !earlier.shapes.isFull else { return false }
+        shapes = earlier.shapes
+        return true
+    }
 
     /// Reads the head of a row event and finds or makes the plan for its rows; nil for an event that only ends a statement.
     ///
@@ -117,7 +158,7 @@ public struct RowDecoder {
         let body = try eventBody(event, header: header, checksum: checksum)
         var reader = ByteReader(body)
         let table = tables.find(try reader.integer(byteCount: tableIDByteCount(header.type)))
-        if let known = table?.rows, known.begins(body, of: header.type) { return known }
+        if let known = table?.head(of: body, header.type) { return known }
         return try decodeHead(of: event, header.type, checksum, table)
     }
 
@@ -130,15 +171,20 @@ public struct RowDecoder {
         guard let table else {
             throw CodecError(.invalid, at: EventHeader.byteCount, "no TABLE_MAP event for table id \(rows.tableID)")
         }
-        let plan: RowPlan
-        if let known = table.rows?.plan, known.fits(rows) {
-            plan = known
-        } else {
-            plan = try RowPlan(table: table.map, event: rows, isMariaDB: isMariaDB, namesLabels: namesLabels)
-        }
+        let plan = try plan(for: rows, of: table)
         let head = RowsHead(rows, type, bytes: event.extracting(EventHeader.byteCount..<rows.rows.lowerBound).array, plan: plan)
-        table.rows = head
+        table.add(head)
         return head
+    }
+
+    private func plan(for rows: RowsEvent, of table: Table) throws(CodecError) -> RowPlan {
+        func make() throws(CodecError) -> RowPlan {
+            try RowPlan(table: table.map, event: rows, isMariaDB: isMariaDB, namesLabels: namesLabels)
+        }
+        if let known = table.plan(for: rows) { return known }
+        // The labels in a plan depend on what has become of the table.
+        guard let shared = table.shared, table.map.fate == nil else { return try make() }
+        return try shared.plan(for: table.map, rows, make: make)
     }
 
     private func tableIDByteCount(_ type: EventType) -> Int { format.postHeaderLength(of: type) == 6 ? 4 : 6 }

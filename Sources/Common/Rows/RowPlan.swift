@@ -17,6 +17,12 @@ public final class RowPlan: @unchecked Sendable {
         /// The bits in the last byte of the bitmap of NULLs that belong to columns.
         var lastNullBits: UInt8
         var jsonCount: Int
+
+        /// The index of a column's value; nil if the image does not have the column. Most images have all columns.
+        @inline(__always)
+        func index(of column: Int) -> Int? {
+            columns.indices.contains(column) && base[column].index == column ? column : columns.firstIndex { $0.index == column }
+        }
     }
 
     /// Values of fixed length, and then one value with its length before it.
@@ -35,6 +41,8 @@ public final class RowPlan: @unchecked Sendable {
     /// Whether values of some columns may be longer than the TABLE_MAP shows. These are MariaDB's TIME, DATETIME and TIMESTAMP in the format
     /// before MySQL 5.6. Their size depends on the digits of their fraction, which only a schema contains.
     let mayLackDigits: Bool
+    /// The plan that owns the memory of the images and labels; nil if this one does.
+    private let owner: RowPlan?
 
     /// - Parameter namesLabels: See ``RowDecoder/init(format:namesLabels:)``.
     /// - Throws: `invalid` if the event has another number of columns than the table; also the errors of ``ColumnKind``.
@@ -69,11 +77,20 @@ public final class RowPlan: @unchecked Sendable {
         mayLackDigits =
             isMariaDB && kinds.contains { [.oldTime, .oldDateTime, .oldTimestamp].contains($0) }
         self.event = event
+        owner = nil
         before = Self.image(of: columns, present: event.beforeColumns)
         after = Self.image(of: columns, present: event.afterColumns)
     }
 
+    /// A plan for another table with the same columns.
+    init(table: TableMapEvent, sharing other: RowPlan) {
+        self.table = table
+        (event, before, after, labels, mayLackDigits) = (other.event, other.before, other.after, other.labels, other.mayLackDigits)
+        owner = other
+    }
+
     deinit {
+        guard owner == nil else { return }
         for image in [before, after] {
             image.base.deallocate()
             image.layouts.deallocate()

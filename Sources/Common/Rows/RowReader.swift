@@ -247,10 +247,10 @@ extension RowReader {
     var afterImage: Image { Image(start: start, columns: after, slots: afterSlots, count: afterCount) }
 
     /// The index of a column's value in the before image; nil if the image does not have the column.
-    public func beforeIndex(of column: Int) -> Int? { event.hasBefore ? plan.before.columns.firstIndex { $0.index == column } : nil }
+    public func beforeIndex(of column: Int) -> Int? { event.hasBefore ? plan.before.index(of: column) : nil }
 
     /// The index of a column's value in the after image; nil if the image does not have the column.
-    public func afterIndex(of column: Int) -> Int? { event.hasAfter ? plan.after.columns.firstIndex { $0.index == column } : nil }
+    public func afterIndex(of column: Int) -> Int? { event.hasAfter ? plan.after.index(of: column) : nil }
 
     @inline(__always)
     @_lifetime(borrow self)
@@ -261,7 +261,7 @@ extension RowReader {
 
     /// The before image's value of a column; nil if the value is NULL or the image does not have the column.
     private func base(of column: Int) -> UnsafeRawBufferPointer? {
-        guard let index = plan.before.columns.firstIndex(where: { $0.index == column }), !slots[index].isNull else { return nil }
+        guard let index = plan.before.index(of: column), !slots[index].isNull else { return nil }
         return UnsafeRawBufferPointer(start: start + Int(slots[index].start), count: Int(slots[index].count))
     }
 }

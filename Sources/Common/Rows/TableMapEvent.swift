@@ -96,19 +96,29 @@ public struct TableMapEvent: Hashable, Sendable {
     public init(decoding event: RawSpan, checksum: ChecksumAlgorithm, tableIDByteCount: Int = 6, isMariaDB: Bool = false) throws(CodecError)
     {
         var reader = ByteReader(try eventBody(event, is: .tableMap, checksum: checksum))
+        try self.init(namesIn: &reader, tableIDByteCount: tableIDByteCount)
+        try decodeColumns(&reader, isMariaDB: isMariaDB)
+    }
+
+    /// Reads the body of an event up to its columns.
+    init(namesIn reader: inout ByteReader, tableIDByteCount: Int) throws(CodecError) {
         tableID = try reader.integer(byteCount: tableIDByteCount)
         flags = try reader.uint16()
         database = try reader.bytes(Int(try reader.uint8())).string
         try reader.skip(1)
         table = try reader.bytes(Int(try reader.uint8())).string
         try reader.skip(1)
+        columns = []
+    }
+
+    /// Reads the rest of the body.
+    mutating func decodeColumns(_ reader: inout ByteReader, isMariaDB: Bool) throws(CodecError) {
         let count = try reader.lengthEncodedInteger()
         guard count <= UInt64(Self.maxColumns) else {
             throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "invalid column count \(count) in a TABLE_MAP event")
         }
         let types = try reader.bytes(Int(count))
         var metadata = ByteReader(try reader.lengthEncodedBytes())
-        columns = []
         columns.reserveCapacity(Int(count))
         for index in 0..<Int(count) {
             columns.append(try Column(type: ColumnType(rawValue: types.byte(at: index)), metadata: &metadata))

@@ -149,4 +149,48 @@ import Testing
             #expect(table.columns[2].charset == .utf8mb4)
         }
     }
+
+    @Test("tables with the same columns keep their own names, and what a schema adds to each")
+    func sharedColumns() throws {
+        let column = RowScript.Column(type: .tiny, value: [0xff])
+        var decoder = RowDecoder(format: RowScript.format)
+        for id in 1...40 as ClosedRange<UInt8> {
+            let map = EventEnvelope(serverID: 1, checksum: .crc32).table(UInt64(id), "d", "t\(id)", types: [column.type.rawValue])
+            try decoder.addTable(map.span.bytes) { table in
+                // More variants than are shared.
+                (table.columns[0].name, table.columns[0].isUnsigned) = ("c\(id % 10)", id % 2 == 0)
+            }
+        }
+        var (writer, output) = (ValueWriter(), ByteSink())
+        for id in 1...40 as ClosedRange<UInt8> {
+            var changed = RowScript.insert([column])
+            changed[EventHeader.byteCount] = id
+            let event = changed
+            let found = try decoder.plan(for: event.span.bytes)
+            let plan = try #require(found)
+            #expect(plan.plan.table.table == "t\(id)" && plan.plan.table.columns[0].name == "c\(id % 10)")
+            var rows = try decoder.rows(of: event.span.bytes, plan: plan)
+            output.removeAll()
+            while try rows.next() { writer.write(rows.after(0), as: .text, into: &output) }
+            let text = output.string
+            #expect(text == (id % 2 == 0 ? "255" : "-1"))
+        }
+        let shared = [1, 11, 2, 10].map { decoder.sharedColumns(of: $0) }
+        #expect(shared[0] != nil && shared[0] == shared[1] && shared[0] != shared[2] && shared[3] == nil)
+    }
+
+    @Test("inserts and deletes by turns keep their own heads")
+    func heads() throws {
+        var decoder = RowDecoder(format: RowScript.format)
+        try decoder.addTable(RowScript.tableMap(columns).span.bytes)
+        let insert = RowScript.insert(columns)
+        var delete = insert
+        delete[EventHeader.typeOffset] = EventType.deleteRows.rawValue
+        var heads: [RowsHead] = []
+        for event in [insert, delete, insert, delete] {
+            if let head = try decoder.head(of: event.span.bytes, checksum: .crc32) { heads.append(head) }
+        }
+        let (actions, identities) = (heads.map(\.event.action), Set(heads.map(ObjectIdentifier.init)))
+        #expect(actions == [.insert, .delete, .insert, .delete] && identities.count == 2)
+    }
 }

@@ -33,4 +33,32 @@ import Testing
         cache.removeAll()
         #expect(cache.count == 0 && cache.find(99) == nil)
     }
+
+    /// The number of tables that are not found in each round, if the traffic goes round `count` tables.
+    private func misses(goingRound count: UInt64, _ cache: inout TableCache<UInt64>) -> [Int] {
+        (0..<4).map { _ in
+            (0..<count).count { id in
+                let found = cache.find(id)
+                #expect(found == nil || found == id)
+                if found == nil { cache.insert(id, for: id, weight: 10) }
+                return found == nil
+            }
+        }
+    }
+
+    @Test("the cache grows for tables that return, and not for ids that are used once")
+    func growth() {
+        var cache = TableCache<UInt64>(maxCount: 8000, maxWeight: 80_000)
+        #expect(misses(goingRound: 7000, &cache) == [7000, 5000, 0, 0])
+        cache.removeAll()
+        for id in 0..<10_000 as Range<UInt64> { cache.insert(id, for: id, weight: 10) }
+        #expect(cache.count == 2000)
+    }
+
+    @Test("with a tenth more tables than fit, most are still found", arguments: [(8000, 1_000_000), (100_000, 80_000)])
+    func beyondTheLimit(maxCount: Int, maxWeight: Int) {
+        var cache = TableCache<UInt64>(maxCount: maxCount, maxWeight: maxWeight)
+        let last = misses(goingRound: 8800, &cache)[3]
+        #expect(800...2640 ~= last && cache.count == 8000)
+    }
 }
