@@ -297,6 +297,7 @@ struct BinlogInspect: ParsableCommand {
         options.print.inputArguments = archive.arguments + secret.arguments
         options.print.cluster = cluster
         options.hints.ignoresCase = lowerCaseTableNames?.ignoresCase
+        options.hints.followsForeignKeys = false
         options.print.notices = WarnOnce { [logLevel] line in LogLevel.warning.logLine(line, tool: "binlog-inspect", threshold: logLevel) }
         var clusterInput: ClusterInput?
         do throws(ToolError) {

@@ -19,7 +19,8 @@ public struct ServerVersion: Hashable, Sendable {
     /// As in MySQL, the version is 0.0.0 if a number is over 255, or if no point follows the first number.
     public init(parsing text: some StringProtocol) {
         var numbers = [0, 0, 0]
-        var rest = Array(text.utf8)[...]
+        let bytes = Array(String(text).utf8)
+        var rest = bytes[...]
         for index in numbers.indices {
             while let digit = rest.first, (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(digit), numbers[index] <= 255 {
                 numbers[index] = numbers[index] * 10 + Int(digit - UInt8(ascii: "0"))
@@ -32,7 +33,7 @@ public struct ServerVersion: Hashable, Sendable {
             }
             if hasPoint { rest.removeFirst() }
         }
-        self.init(numbers[0], numbers[1], numbers[2], isMariaDB: text.utf8.contains(subsequence: "MariaDB".utf8))
+        self.init(numbers[0], numbers[1], numbers[2], isMariaDB: bytes.namesMariaDB)
     }
 
     /// Whether the server's FORMAT_DESCRIPTION events name a checksum algorithm: MySQL from 5.6.1, MariaDB from 5.3.0.
@@ -46,8 +47,6 @@ extension ServerVersion: Comparable {
     }
 }
 
-extension Collection where Element == UInt8 {
-    fileprivate func contains(subsequence: some Collection<UInt8>) -> Bool {
-        indices.contains { self[$0...].starts(with: subsequence) }
-    }
+extension [UInt8] {
+    fileprivate var namesMariaDB: Bool { indices.contains { self[$0] == UInt8(ascii: "M") && self[$0...].starts(with: "MariaDB".utf8) } }
 }

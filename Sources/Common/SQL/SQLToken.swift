@@ -57,7 +57,9 @@ package enum SQLSymbol: String, Hashable, Sendable, CaseIterable {
     /// Stands for a value in a prepared statement.
     case parameter = "?"
 
-    /// All symbols with their bytes. The longest come first, so that `<=` is not read as `<`.
-    static let table: [(symbol: SQLSymbol, bytes: [UInt8])] =
-        allCases.map { ($0, Array($0.rawValue.utf8)) }.sorted { $0.bytes.count > $1.bytes.count }
+    /// For each byte, the symbols that begin with it. The longest come first, so that `<=` is not read as `<`.
+    static let table: [[(symbol: SQLSymbol, bytes: [UInt8])]] = {
+        let all = allCases.map { (symbol: $0, bytes: Array($0.rawValue.utf8)) }.sorted { $0.bytes.count > $1.bytes.count }
+        return (UInt8.min...UInt8.max).map { byte in all.filter { $0.bytes[0] == byte } }
+    }()
 }

@@ -113,7 +113,7 @@ package struct SQLTokenizer {
         case let letter where letter.isIdentifier: return try word()
         default: break
         }
-        for (symbol, bytes) in SQLSymbol.table where begins(with: bytes) {
+        for (symbol, bytes) in SQLSymbol.table[Int(first)] where begins(with: bytes) {
             at += bytes.count
             return .symbol(symbol)
         }
@@ -140,7 +140,7 @@ extension SQLTokenizer {
             }
         }
         let text = String(decoding: source[start..<at], as: UTF8.self)
-        return .word(text, mode.findsKeywords ? SQLKeyword(rawValue: text.lowercased()) : nil)
+        return .word(text, mode.findsKeywords ? SQLKeyword(rawValue: text.inLowercase) : nil)
     }
 
     /// Reads an unquoted name that begins with digits, as in `2026_orders`, after its digits were read as a number. `start` is the offset
@@ -271,6 +271,8 @@ extension SQLTokenizer {
         while let next = byte() {
             if next.isSQLSpace {
                 at += 1
+            } else if next != UInt8(ascii: "#"), next != UInt8(ascii: "-"), next != UInt8(ascii: "/"), next != UInt8(ascii: "*") {
+                return
             } else if next == UInt8(ascii: "#") || isDashComment {
                 while let other = byte(), other != 0x0a { at += 1 }
             } else if begins(with: Self.versionCommentStart) {

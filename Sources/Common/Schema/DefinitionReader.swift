@@ -22,7 +22,10 @@ struct DefinitionReader {
         isMariaDB = mode.isMariaDB
     }
 
-    mutating func advance() throws(SQLError) { token = try Self.read(&tokenizer) }
+    mutating func advance() throws(SQLError) {
+        token = try Self.read(&tokenizer)
+        word = token.word
+    }
 
     /// The token after this one.
     func next() throws(SQLError) -> SQLToken {
@@ -36,14 +39,14 @@ struct DefinitionReader {
     }
 
     /// In small letters; nil if the token is not a word without quotes.
-    var word: String? { token.word }
+    private(set) var word: String?
 
     /// The token as it is written.
     var tokenBytes: ArraySlice<UInt8> { tokenizer.bytes(of: token) }
 
     func isWord(_ word: String) -> Bool { self.word == word }
 
-    func isSymbol(_ symbol: SQLSymbol) -> Bool { token.kind == .symbol(symbol) }
+    func isSymbol(_ symbol: SQLSymbol) -> Bool { if case .symbol(symbol) = token.kind { true } else { false } }
 
     /// Whether the statement ends here.
     var isAtEnd: Bool { token.kind == .end || isSymbol(.semicolon) }
@@ -160,5 +163,5 @@ struct DefinitionReader {
 
 extension SQLToken {
     /// In small letters; nil for anything but a word without quotes.
-    var word: String? { if case .word(let text, _) = kind { text.lowercased() } else { nil } }
+    var word: String? { if case .word(let text, _) = kind { text.inLowercase } else { nil } }
 }

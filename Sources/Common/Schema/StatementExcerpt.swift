@@ -20,18 +20,21 @@ enum StatementExcerpt {
         var isTruncated = head.count < statement.count
         /// The last word that shows what the next string is.
         var word = ""
+        // Unicode's rules for characters and white space take most of the time, and ASCII needs none of them.
+        let isPlain = head.withUnsafeBytes(isASCII)
+        var visibleCount = 0
         do throws(SQLError) {
-            while true {
+            while !isPlain || visibleCount <= maxCharacters {
                 let token = try tokens.next()
                 let space = head[end..<token.start]
-                shown += isOfStatement(space) ? Array(space) : [UInt8(ascii: " ")]
+                if isOfStatement(space) { shown += space } else { shown.append(UInt8(ascii: " ")) }
                 if token.kind == .end { break }
                 end = token.end
                 var isHidden = false
                 switch token.kind {
                 // `_latin1 'a'`
                 case .word(let text, _) where text.hasPrefix("_"): break
-                case .word(let text, _): word = text.lowercased()
+                case .word(let text, _): word = text.inLowercase
                 // An unknown token with more than one character is a string of hexadecimal digits.
                 case .string, .unknown: isHidden = token.end - token.start > 1 && !plainWords.contains(word)
                 case .integer where isDigitString(head[token.start..<token.end]): isHidden = !plainWords.contains(word)
@@ -40,19 +43,28 @@ enum StatementExcerpt {
                 case .symbol(.comma) where word != "default": break
                 default: word = ""
                 }
-                shown += isHidden ? Array("'…'".utf8) : Array(head[token.start..<token.end])
+                if isHidden {
+                    shown += "'…'".utf8
+                } else {
+                    shown += head[token.start..<token.end]
+                    visibleCount += head[token.start..<token.end].count { !$0.isSQLSpace }
+                }
             }
         } catch {
             // A quote is not closed, so the rest may be secret.
             isTruncated = true
         }
-        let line = String(decoding: shown, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        let line =
+            isPlain
+            ? String(decoding: Array(shown.split { $0.isSQLSpace }.joined(separator: [UInt8(ascii: " ")])), as: UTF8.self)
+            : String(decoding: shown, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ")
         return (line.count > maxCharacters ? "\(line.prefix(maxCharacters))…" : isTruncated ? "\(line)…" : line).onOneLine
     }
 
     /// Whether there is only white space between two tokens, or the beginning or end of `/*! … */`. Other comments may contain anything.
     private static func isOfStatement(_ space: ArraySlice<UInt8>) -> Bool {
-        String(decoding: space, as: UTF8.self).split(whereSeparator: \.isWhitespace).allSatisfy { word in
+        if space.allSatisfy({ $0.isSQLSpace }) { return true }
+        return String(decoding: space, as: UTF8.self).split(whereSeparator: \.isWhitespace).allSatisfy { word in
             let start = ["/*!", "/*M!", "*/"].first { word.hasPrefix($0) }
             return start.map { word.dropFirst($0.count).allSatisfy(\.isNumber) } ?? false
         }

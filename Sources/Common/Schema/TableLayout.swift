@@ -1,7 +1,7 @@
 /// The columns of a table at one moment, as far as they are known. The changes of an ALTER TABLE can be applied to them and undone.
 struct TableLayout: Hashable, Sendable {
     struct Column: Hashable, Sendable {
-        var name: String { didSet { key = name.lowercased() } }
+        var name: String { didSet { key = name.inLowercase } }
         /// The name as servers compare it: without letter case.
         private(set) var key: String
         /// Nil if only the name is known.
@@ -34,7 +34,7 @@ struct TableLayout: Hashable, Sendable {
 
         init(name: String, definition: ColumnSchema?) {
             self.name = name
-            key = name.lowercased()
+            key = name.inLowercase
             self.definition = definition
         }
 
@@ -149,7 +149,7 @@ struct TableLayout: Hashable, Sendable {
         for edit in edits { if case .setCharset(let charset) = edit.kind { self.charset = charset } }
         for edit in edits {
             guard let (name, _) = edit.changed else { continue }
-            guard let index = places[name.lowercased()] else {
+            guard let index = places[name.inLowercase] else {
                 if case .setDefault = edit.kind { continue }
                 // If the name of a column is not known, its new name does not matter.
                 if case .rename = edit.kind, isNumbered { continue }
@@ -200,7 +200,7 @@ struct TableLayout: Hashable, Sendable {
         let place: ColumnEdit.Place?
         switch edit.kind {
         case .add(let added, let wanted):
-            if edit.isConditional, places[added.schema.name.lowercased()] != nil { return }
+            if edit.isConditional, places[added.schema.name.inLowercase] != nil { return }
             let schema = added.column(inTableOf: charset)
             column = Column(schema)
             column.addition = Addition(statement: statement, key: column.key, fill: added.fill)
@@ -209,7 +209,7 @@ struct TableLayout: Hashable, Sendable {
             column.isMandatory = added.isMandatory
             place = wanted
         case .redefine(let name, let changed, let wanted?):
-            if edit.isConditional, places[name.lowercased()] == nil { return }
+            if edit.isConditional, places[name.inLowercase] == nil { return }
             guard let index = index(of: changed.schema.name) else { throw Self.missing(changed.schema.name) }
             column = columns.remove(at: index)
             place = wanted
@@ -229,7 +229,7 @@ struct TableLayout: Hashable, Sendable {
     }
 
     private func index(of name: String) -> Int? {
-        let key = name.lowercased()
+        let key = name.inLowercase
         return columns.firstIndex { $0.key == key }
     }
 
@@ -269,7 +269,7 @@ struct TableLayout: Hashable, Sendable {
             }
             if case .show = edit.kind { continue }
             guard let (name, newName) = edit.changed ?? edit.added else { continue }
-            guard let index = places[newName.lowercased()] else { throw Self.missing(newName) }
+            guard let index = places[newName.inLowercase] else { throw Self.missing(newName) }
             switch edit.kind {
             case .add: isAdded[index] = true
             case .redefine(_, _, let place):
@@ -345,7 +345,7 @@ extension TableLayout {
         guard columns.count == map.columns.count else { throw gap }
         if map.columns.allSatisfy({ $0.name != nil }) {
             for (index, mapped) in map.columns.enumerated() where index <= layout.columns.count {
-                guard let column = columns.first(where: { $0.misplacement != nil && $0.key == mapped.name?.lowercased() }) else { continue }
+                guard let column = columns.first(where: { $0.misplacement != nil && $0.key == mapped.name?.inLowercase }) else { continue }
                 layout.columns.insert(column, at: index)
             }
         } else {
@@ -372,7 +372,7 @@ extension TableLayout {
         }
         for (index, place) in places.enumerated() {
             let column = columns[place]
-            if let name = map.columns[index].name, name.lowercased() != column.key {
+            if let name = map.columns[index].name, name.inLowercase != column.key {
                 throw Misfit(reason: "column \(index + 1) is `\(name)` in the binlog instead of `\(column.name)`")
             }
             if let definition = column.definition, definition.contradicts(map.columns[index]) {

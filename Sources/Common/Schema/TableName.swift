@@ -17,7 +17,7 @@ package struct TableName: Hashable, Comparable, Sendable {
     package static func < (left: TableName, right: TableName) -> Bool { (left.database, left.table) < (right.database, right.table) }
 
     /// The same names in lowercase, for servers that ignore the letter case of table names.
-    var folded: TableName { TableName(database: database.lowercased(), table: table.lowercased()) }
+    var folded: TableName { TableName(database: database.inLowercase, table: table.inLowercase) }
 
     /// Whether the table's name has a capital letter of ASCII. Servers and Swift may disagree about the letter case of other characters.
     var hasCapital: Bool { table.utf8.contains { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains($0) } }

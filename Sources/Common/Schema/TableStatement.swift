@@ -130,8 +130,8 @@ public struct TableStatement: Hashable, Sendable {
         var pairs: [Set<String>] = []
         for case .alter(_, let edits) in actions {
             for edit in edits {
-                if case .rename(let old, let new) = edit.kind { pairs.append([old.lowercased(), new.lowercased()]) }
-                if case .redefine(let old, let new, _) = edit.kind { pairs.append([old.lowercased(), new.schema.name.lowercased()]) }
+                if case .rename(let old, let new) = edit.kind { pairs.append([old.inLowercase, new.inLowercase]) }
+                if case .redefine(let old, let new, _) = edit.kind { pairs.append([old.inLowercase, new.schema.name.inLowercase]) }
             }
         }
         return pairs.filter { $0.count == 2 }

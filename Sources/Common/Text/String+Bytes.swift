@@ -11,6 +11,19 @@ extension String {
         return String(decoding: bytes, as: UTF8.self)
     }
 
+    /// The same as `lowercased()`, which looks up each character in Unicode's tables, and so takes many times as long for ASCII.
+    package var inLowercase: String {
+        var text = self
+        return text.withUTF8 { bytes in
+            guard Common.isASCII(UnsafeRawBufferPointer(bytes)) else { return lowercased() }
+            guard bytes.contains(where: { $0 &- UInt8(ascii: "A") < 26 }) else { return self }
+            return String(unsafeUninitializedCapacity: bytes.count) { lower in
+                for (index, byte) in bytes.enumerated() { lower[index] = byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte }
+                return bytes.count
+            }
+        }
+    }
+
     /// The text with `new` in each place that has the bytes of `old`, which must not be empty.
     package func replacingBytes(of old: String, with new: String) -> String {
         String(decoding: Array(utf8).replacing(Array(old.utf8), with: Array(new.utf8)), as: UTF8.self)

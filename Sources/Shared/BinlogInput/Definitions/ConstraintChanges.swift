@@ -56,10 +56,10 @@ struct ConstraintChanges {
             let isKey = skip("foreign") && skip("key")
             guard isKey || skip("constraint") else { return }
             skipCondition()
-            dropped.append((takeName()?.lowercased() ?? "", isKey))
+            dropped.append((takeName()?.inLowercase ?? "", isKey))
         } else if skip("constraint") {
             skipCondition()
-            let name = ["foreign", "check", "unique", "primary"].contains(word) ? "" : takeName()?.lowercased() ?? ""
+            let name = ["foreign", "check", "unique", "primary"].contains(word) ? "" : takeName()?.inLowercase ?? ""
             if skip("foreign") { readKey(named: name) } else if word == "check" || word == "unique" { addedOthers.insert(name) }
         } else if skip("foreign") {
             readKey(named: "")
@@ -82,7 +82,7 @@ struct ConstraintChanges {
         (key.parentDatabase, key.parentTable, key.parentColumns) = (parent.database, parent.table, takeNames())
         if skip("match") { _ = takeName() }
         while skip("on") {
-            let isDelete = takeName()?.lowercased() == "delete"
+            let isDelete = takeName()?.inLowercase == "delete"
             var text = takeName()?.uppercased() ?? ""
             if text == "SET" || text == "NO" { text += " \(takeName()?.uppercased() ?? "")" }
             guard let action = ForeignKey.Action(rawValue: text) else { break }
@@ -94,7 +94,7 @@ struct ConstraintChanges {
     // MARK: - Tokens
 
     /// The next token in lower case; empty if it is not a word without quotes.
-    private var word: String { if case .word(let text, _)? = tokens.first?.kind { text.lowercased() } else { "" } }
+    private var word: String { if case .word(let text, _)? = tokens.first?.kind { text.inLowercase } else { "" } }
 
     @discardableResult
     private mutating func skip(_ expected: String) -> Bool { word == expected && tokens.popFirst() != nil }

@@ -8,7 +8,9 @@ import Common
 ///     log.history.fate(of: map, at: file.order(at: 815))
 package struct DefinitionLog: Sendable {
     package private(set) var history: TableHistory
+    /// Empty unless ``TableHints/followsForeignKeys`` is set.
     package private(set) var foreignKeys = ForeignKeyLog()
+    private let followsForeignKeys: Bool
     /// Nil unless ``TableHints/followsNames`` is set.
     package private(set) var renames: TableRenames?
     /// ``TableStatement/renamedColumns`` of all statements.
@@ -30,6 +32,7 @@ package struct DefinitionLog: Sendable {
     /// - Parameter tables: the tables of the server at the end of the log; empty if they are not known.
     package init(today tables: [TableSchema] = [], rewrite: DatabaseRewrite = DatabaseRewrite(), hints: TableHints = TableHints()) {
         self.rewrite = rewrite
+        followsForeignKeys = hints.followsForeignKeys
         renames = hints.followsNames ? TableRenames() : nil
         mayIgnoreCase = hints.ignoresCase != false
         history = TableHistory(
@@ -69,7 +72,7 @@ package struct DefinitionLog: Sendable {
         {
             return false
         }
-        if TableStatement.mayConcernTables(query.query) {
+        if followsForeignKeys, TableStatement.mayConcernTables(query.query) {
             var keys = exchange(&foreignKeys, with: ForeignKeyLog())
             keys.take(
                 query, isMariaDB: isMariaDB, effects: statement.map(renamed)?.effects ?? [], at: order(at: offset), newName: newName,

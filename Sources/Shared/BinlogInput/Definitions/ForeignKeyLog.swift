@@ -91,8 +91,10 @@ package struct ForeignKeyLog: Sendable {
         _ query: borrowing QueryEvent, isMariaDB: Bool, effects: [TableStatement.Effect], at order: UInt64, newName: (String) -> String,
         place: String
     ) {
-        let loss = Loss(order: order, statement: "\(query.excerpt) (\(place))")
         let changes = isFull ? nil : ConstraintChanges(query, isMariaDB: isMariaDB)
+        // Most statements drop nothing, and the text takes long to make.
+        let drops = effects.contains { if case .drops = $0 { true } else { false } }
+        let loss = Loss(order: order, statement: drops || changes?.dropped.isEmpty != true ? "\(query.excerpt) (\(place))" : "")
         var isRelevant = false
         if let changes {
             isRelevant = changes.isCreation || !changes.addedKeys.isEmpty || !changes.dropped.isEmpty

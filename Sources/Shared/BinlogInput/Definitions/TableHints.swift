@@ -8,6 +8,8 @@ package struct TableHints: Sendable {
 
     /// Whether ``DefinitionLog/renames`` are needed.
     package var followsNames = false
+    /// Whether ``DefinitionLog/foreignKeys`` are needed.
+    package var followsForeignKeys: Bool = true
 
     package init() {}
 

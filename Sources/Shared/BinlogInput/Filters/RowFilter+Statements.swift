@@ -117,7 +117,8 @@ extension RowFilter {
 
     /// Whether DDL drops or empties a selected table, and ``wantsRemovals``.
     package func mayRemoveRows(by query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) -> Bool {
-        guard wantsRemovals else { return false }
+        let words = StatementWords(query.query)
+        guard wantsRemovals, words.first != "CREATE" || words[1] == "OR" || words.dependsOnVersion else { return false }
         let removes = TableStatement(query, isMariaDB: true)?.effects.contains { effect in
             switch effect {
             case .drops(let name), .empties(let name):
