@@ -26,9 +26,11 @@ enum ValueTest: Sendable {
     case isUnknown
     case comparison(ConditionTest.Comparison, ColumnValue)
     /// `hasNull`: whether NULL is in the list. If it is, the result for a value that is not in the list is UNKNOWN.
-    case isIn([ColumnValue], hasNull: Bool)
-    /// The same for a list of integers. It is sorted, because it may have thousands of values.
+    case isIn(ValueList, hasNull: Bool)
+    /// The same for a sorted list of integers.
     case isAmong([Int128], hasNull: Bool)
+    /// Comparisons with `=` that OR connects. Unlike with IN, the result for a damaged value is UNKNOWN.
+    case equalsAny(ValueList)
     case isLike(TextPattern)
 
     /// Nil for a near match.
@@ -50,13 +52,8 @@ enum ValueTest: Sendable {
             guard let order = other.order(of: value, &scratch, isEquality: !comparison.isOrder) else { return .unknown }
             return order.isSubset(of: comparison.orders) ? .yes : order.isDisjoint(with: comparison.orders) ? .no : nil
         case .isIn(let others, let hasNull):
-            var isNear = false
-            for other in others {
-                guard let order = other.order(of: value, &scratch, isEquality: true), order.contains(.equal) else { continue }
-                if order == .equal { return .yes }
-                isNear = true
-            }
-            return isNear ? nil : hasNull ? .unknown : .no
+            return others.find(value, &scratch).truth(ifDifferent: hasNull ? .unknown : .no, ifIncomparable: hasNull ? .unknown : .no)
+        case .equalsAny(let others): return others.find(value, &scratch).truth(ifDifferent: .no, ifIncomparable: .unknown)
         case .isAmong(let others, let hasNull):
             guard let integer = value.wholeNumber else { return .unknown }
             return others.sortedContains(integer) ? .yes : hasNull ? .unknown : .no
@@ -83,6 +80,18 @@ extension ValueTest {
             return others.sortedContains(signed) || others.sortedContains(unsigned) ? .yes : hasNull ? .unknown : .no
         case .isIn, .isLike: return .missing
         default: return nil
+        }
+    }
+}
+
+extension ValueList.Finding {
+    /// Nil for a near match.
+    fileprivate func truth(ifDifferent different: Truth, ifIncomparable incomparable: Truth) -> Truth? {
+        switch self {
+        case .equal: .yes
+        case .near: nil
+        case .different: different
+        case .incomparable: incomparable
         }
     }
 }
@@ -130,6 +139,15 @@ struct ComparisonScratch: ~Copyable {
     private var sink = ByteSink(capacity: 1 << 10)
     /// The last one that a test has met. It matters only if the rest of the condition does not decide about the row.
     var nearMatch: NearMatch?
+    var keys: ValueKeys = ValueKeys()
+
+    /// Like ``text(of:)``, but without a copy if the row has these bytes.
+    mutating func comparedBytes(of value: borrowing RowValue) -> UnsafeRawBufferPointer {
+        switch value.kind {
+        case .text where value.charset == .utf8mb4 || value.charset == .utf8mb3 || value.charset == .ascii, .binary: value.raw
+        default: text(of: value)
+        }
+    }
 
     /// The text of a value that is not NULL, without quotes, or the bytes of a binary value. It is valid until the next call.
     mutating func text(of value: borrowing RowValue) -> UnsafeRawBufferPointer {

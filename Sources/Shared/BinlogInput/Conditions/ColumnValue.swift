@@ -29,14 +29,8 @@ enum ColumnValue: Sendable {
         case .double(let other): return Self.order(value.floatingPoint, other)
         case .dateTime(let other): return Self.order(TemporalText.dateTime(scratch.text(of: value)), other)
         case .time(let other): return Self.order(TemporalText.time(scratch.text(of: value)), other)
-        case .text(let other):
-            if case .text = value.kind, value.charset == .utf8mb4 || value.charset == .utf8mb3 || value.charset == .ascii {
-                return value.bytes.withUnsafeBytes { other.order(of: $0, isEquality: isEquality) }
-            }
-            return other.order(of: scratch.text(of: value), isEquality: isEquality)
-        case .bytes(let other):
-            if case .binary = value.kind { return value.bytes.withUnsafeBytes { Order(sign: Self.order($0, other)) } }
-            return Order(sign: Self.order(scratch.text(of: value), other))
+        case .text(let other): return other.order(of: scratch.comparedBytes(of: value), isEquality: isEquality)
+        case .bytes(let other): return Order(sign: Self.order(scratch.comparedBytes(of: value), other))
         }
     }
 

@@ -10,6 +10,8 @@ struct ConditionCompiler {
     let indices: [Int]
     /// Possible reasons why no row matches.
     var hints: [String] = []
+    /// The words without quotes that were compared as text.
+    private var words: [String] = []
 
     /// A column that something is compared with.
     struct Column {
@@ -39,14 +41,27 @@ struct ConditionCompiler {
     }
 
     mutating func compile() throws(RowCondition.ParseError) -> LogicalExpression<ColumnTest> {
-        let expression = condition.expression
         // The database is not compared, because --rewrite-db may have renamed it.
         let secrets = AccountTables.names.contains(map.table) ? AccountTables.secretColumns(of: map) : nil
-        return try expression.map { (test) throws(RowCondition.ParseError) in
+        return try tests().map { test in
             ColumnTest(
                 column: indices[test.column], name: "`\(condition.columns[test.column].name)` of \(tableName)",
-                isSecret: secrets?[indices[test.column]] == true, test: try self.test(test))
+                isSecret: secrets?[indices[test.column]] == true, test: test.test)
         }
+    }
+
+    private mutating func tests() throws(RowCondition.ParseError) -> LogicalExpression<CompiledTest> {
+        let (expression, columns) = (condition.expression, indices.map { map.columns[$0] })
+        if let known = condition.compilations?.find(columns) {
+            for word in known.words { noteName(word) }
+            return known.tests
+        }
+        let tests = try expression.map { (test) throws(RowCondition.ParseError) in
+            CompiledTest(column: test.column, test: try self.test(test))
+        }.joiningEqualities
+        // Hints name the table, so each table needs its own.
+        if hints.isEmpty { condition.compilations?.add((tests, words), for: columns) }
+        return tests
     }
 
     private mutating func test(_ test: ConditionTest) throws(RowCondition.ParseError) -> ValueTest {
@@ -62,7 +77,10 @@ struct ConditionCompiler {
         case .comparison(_, let value) where value.isNull: return .isUnknown
         case .comparison(let comparison, let value):
             let other = try self.value(value, comparison, column)
-            if case .text = other { noteName(value) }
+            if case .text = other, case .plain(let word) = value.content {
+                words.append(word)
+                noteName(word)
+            }
             return .comparison(comparison, other)
         case .isIn(let values): return try list(values, column)
         case .isLike(let value, _) where value.isNull: return .isUnknown
@@ -72,14 +90,9 @@ struct ConditionCompiler {
 
     private mutating func list(_ values: [ConditionValue], _ column: Column) throws(RowCondition.ParseError) -> ValueTest {
         var others: [ColumnValue] = []
-        var integers: [Int128] = []
-        for value in values where !value.isNull {
-            let other = try self.value(value, .equal, column)
-            others.append(other)
-            if case .integer(let integer) = other { integers.append(integer) }
-        }
+        for value in values where !value.isNull { others.append(try self.value(value, .equal, column)) }
         let hasNull = others.count < values.count
-        return integers.count == others.count ? .isAmong(integers.sorted(), hasNull: hasNull) : .isIn(others, hasNull: hasNull)
+        return others.sortedIntegers.map { .isAmong($0, hasNull: hasNull) } ?? .isIn(ValueList(others), hasNull: hasNull)
     }
 
     private func pattern(
@@ -105,10 +118,9 @@ struct ConditionCompiler {
     func error(at place: Int, _ reason: String) -> RowCondition.ParseError { RowCondition.ParseError(condition.text, at: place, reason) }
 
     /// Notes that a word was compared as text, although it is the name of a column.
-    private mutating func noteName(_ value: ConditionValue) {
-        guard case .plain(let text) = value.content, case let name = text.lowercased(),
-            map.columns.contains(where: { $0.name?.lowercased() == name })
-        else { return }
+    private mutating func noteName(_ text: String) {
+        let name = text.lowercased()
+        guard map.columns.contains(where: { $0.name?.lowercased() == name }) else { return }
         hints.append("'\(text)' was treated as a string, although \(tableName) has a column of this name: two columns cannot be compared")
     }
 }

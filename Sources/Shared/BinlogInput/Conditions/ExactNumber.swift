@@ -2,7 +2,7 @@
 struct ExactNumber: Hashable, Sendable {
     private let isNegative: Bool
     /// The digits, each as its own value, without zeros at either end; empty for zero.
-    private let digits: [UInt8]
+    let digits: [UInt8]
     /// The power of ten by which `0.digits` is multiplied.
     private let exponent: Int
 

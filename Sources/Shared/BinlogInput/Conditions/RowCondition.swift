@@ -14,6 +14,8 @@ package struct RowCondition: Sendable {
     let columns: [ConditionColumn]
     /// Possible reasons why no row matches.
     let hints: [String]
+    /// Nil for a short condition.
+    let compilations: Compilations?
     /// Whether it is a `--changed`. Then ``text`` names the only column, and ``expression`` is not used.
     package private(set) var isChange = false
     /// Whether it is a `--became`: it must hold after an UPDATE, and not before it.
@@ -32,6 +34,7 @@ package struct RowCondition: Sendable {
         expression = try parser.condition()
         columns = parser.columns
         hints = parser.hints
+        compilations = text.utf8.count < Compilations.minConditionBytes ? nil : Compilations()
         self.text = text
     }
 

@@ -22,7 +22,7 @@ package final class FilterMatches: Sendable {
 
         mutating func take(database: String, table: String, of filter: RowFilter) {
             databases.formUnion(filter.excludedDatabases.filter { $0.matches(database.utf8) })
-            if !table.isEmpty { tables.formUnion(filter.excludedTables.filter { $0.matches(database: database, table: table) }) }
+            if !table.isEmpty { tables.formUnion(filter.excludedTableIndex.matching(database: database, table: table)) }
         }
     }
 
@@ -88,20 +88,22 @@ package final class FilterMatches: Sendable {
         seen.withLock { seen in
             for (database, table) in names {
                 seen.fittingDatabases.formUnion(filter.databases.filter { $0.matches(database.utf8) })
-                if !table.isEmpty { seen.fittingTables.formUnion(filter.tables.filter { $0.matches(database: database, table: table) }) }
+                if !table.isEmpty { seen.fittingTables.formUnion(filter.tableIndex.matching(database: database, table: table)) }
             }
         }
     }
 
     /// Notes tables that statements of the log create, alter, rename, truncate or drop, whether or not these statements are selected.
     package func take(existing names: some Sequence<TableName>, of filter: RowFilter) {
-        let (databases, tables) = (filter.databases + filter.excludedDatabases, filter.tables + filter.excludedTables)
-        guard !databases.isEmpty || !tables.isEmpty else { return }
+        let databases = filter.databases + filter.excludedDatabases
+        guard !databases.isEmpty || !filter.tables.isEmpty || !filter.excludedTables.isEmpty else { return }
         seen.withLock { seen in
             for name in names {
                 seen.definedDatabases.formUnion(databases.filter { $0.matches(name.database.utf8) })
                 guard filter.databases.isEmpty || filter.databases.contains(where: { $0.matches(name.database.utf8) }) else { continue }
-                seen.definedTables.formUnion(tables.filter { $0.matches(database: name.database, table: name.table) })
+                for index in [filter.tableIndex, filter.excludedTableIndex] {
+                    seen.definedTables.formUnion(index.matching(database: name.database, table: name.table))
+                }
             }
         }
     }
@@ -134,7 +136,7 @@ package final class FilterMatches: Sendable {
         guard !filter.isEmpty else { return }
         let databases = filter.databases.filter { $0.matches(map.database.utf8) }
         let isInDatabase = filter.databases.isEmpty || !databases.isEmpty
-        let tables = isInDatabase ? filter.tables.filter { $0.matches(database: map.database, table: map.table) } : []
+        let tables = isInDatabase ? filter.tableIndex.matching(database: map.database, table: map.table) : []
         let isWanted = isInDatabase && (filter.tables.isEmpty || !tables.isEmpty)
         let found = isWanted ? filter.conditions.flatMap { $0.columns.filter { $0.index(in: map) != nil }.map(\.name) } : []
         seen.withLock { seen in

@@ -12,9 +12,24 @@ package struct GTIDSelection: Hashable, Sendable {
 
     /// Parses the value of an option: GTIDs of both kinds, separated by commas.
     package init(parsing text: String) throws(CodecError) {
+        if let plain = Self(plain: text) {
+            self = plain
+            return
+        }
         let parts = text.asTypedGTIDSet.split(separator: ",", omittingEmptySubsequences: false)
         mysql = try GTIDSet(parsing: parts.filter { !Self.isMariaDB($0) }.joined(separator: ","))
         mariaDB = try MariaDBGTIDSet(parsing: parts.filter(Self.isMariaDB).joined(separator: ","))
+    }
+
+    /// Reads GTIDs of one kind that need no cleaning, which is many times as fast; nil for other text.
+    init?(plain text: String) {
+        if let set = try? GTIDSet(parsing: text) {
+            (mysql, mariaDB) = (set, MariaDBGTIDSet())
+        } else if let set = try? MariaDBGTIDSet(parsing: text) {
+            (mysql, mariaDB) = (GTIDSet(), set)
+        } else {
+            return nil
+        }
     }
 
     /// Whether it has the form `domain-server-sequence`. A UUID has four dashes.

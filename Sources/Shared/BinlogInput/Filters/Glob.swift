@@ -7,19 +7,27 @@ import Common
 /// Backticks around it are ignored.
 package struct Glob: Hashable, Sendable {
     private let pattern: [UInt8]
-    private let wildcards: WildcardPattern
+    /// Nil if it has no wildcard.
+    private let wildcards: WildcardPattern?
+    /// In lower case, and without white space around it.
+    private let near: WildcardPattern
 
     package init(_ pattern: String) {
-        let isQuoted = pattern.utf8.count > 1 && pattern.unicodeScalars.first == "`" && pattern.unicodeScalars.last == "`"
-        let name = isQuoted ? SQLText.name(betweenBackticks: String(pattern.unicodeScalars.dropFirst().dropLast())) : pattern
+        let name = Self.unquoted(pattern)
         self.pattern = Array(name.utf8)
-        wildcards = WildcardPattern(name, .glob)
+        wildcards = name.utf8.contains(where: "*?".utf8.contains) ? WildcardPattern(name, .glob) : nil
+        near = WildcardPattern(Self.unquoted(name.asTyped.lowercased()), .glob)
+    }
+
+    private static func unquoted(_ pattern: String) -> String {
+        let isQuoted = pattern.utf8.count > 1 && pattern.unicodeScalars.first == "`" && pattern.unicodeScalars.last == "`"
+        return isQuoted ? SQLText.name(betweenBackticks: String(pattern.unicodeScalars.dropFirst().dropLast())) : pattern
     }
 
     var text: String { String(decoding: pattern, as: UTF8.self) }
 
     /// Whether a name matches if letter case is ignored, and white space around the pattern.
-    func nearlyMatches(_ name: String) -> Bool { matches(name.utf8) || Glob(text.asTyped.lowercased()).matches(name.lowercased().utf8) }
+    func nearlyMatches(_ name: String) -> Bool { matches(name.utf8) || Array(name.inLowercase.utf8).withUnsafeBytes { near.matches($0) } }
 
     /// The only name that the pattern matches, if it consists of ASCII letters, digits, `_` and `$`; nil for other patterns.
     var plainText: String? {
@@ -35,5 +43,8 @@ package struct Glob: Hashable, Sendable {
     }
 
     /// Whether the whole name matches the pattern. `?` stands for one byte, or for a whole character in UTF-8.
-    package func matches(_ name: some Collection<UInt8>) -> Bool { Array(name).withUnsafeBytes { wildcards.matches($0) } }
+    package func matches(_ name: some Collection<UInt8>) -> Bool {
+        guard let wildcards else { return name.count == pattern.count && name.elementsEqual(pattern) }
+        return Array(name).withUnsafeBytes { wildcards.matches($0) }
+    }
 }

@@ -5,10 +5,12 @@ import Common
 package struct RowFilter: Sendable {
     package var databases: [Glob] = []
     /// Compared with `table`, or with `database.table` if the pattern has a dot.
-    package var tables: [TablePattern] = []
+    package var tables: [TablePattern] = [] { didSet { tableIndex = TablePatternIndex(tables) } }
     /// Like ``databases`` and ``tables``, but names that match are left out.
     package var excludedDatabases: [Glob] = []
-    package var excludedTables: [TablePattern] = []
+    package var excludedTables: [TablePattern] = [] { didSet { excludedTableIndex = TablePatternIndex(excludedTables) } }
+    private(set) var tableIndex: TablePatternIndex
+    private(set) var excludedTableIndex: TablePatternIndex = TablePatternIndex([])
     /// Empty for all.
     package var changes: Set<ChangeKind> = []
     /// All of them must match one of a row's images.
@@ -23,6 +25,7 @@ package struct RowFilter: Sendable {
     package init(
         databases: [Glob] = [], tables: [TablePattern] = [], changes: Set<ChangeKind> = [], conditions: [RowCondition] = []
     ) {
+        tableIndex = TablePatternIndex(tables)
         self.databases = databases
         self.tables = tables
         self.changes = changes
@@ -64,7 +67,7 @@ package struct RowFilter: Sendable {
     package func wants(database: String, table: String) -> Bool {
         guard !excludes(database: database.utf8), !excludes(database: database, table: table) else { return false }
         guard databases.isEmpty || databases.contains(where: { $0.matches(database.utf8) }) else { return false }
-        return tables.isEmpty || tables.contains { $0.matches(database: database, table: table) }
+        return tables.isEmpty || !tableIndex.matching(database: database, table: table).isEmpty
     }
 
     /// Whether changes in a database are selected, as far as its name shows.
@@ -77,7 +80,7 @@ package struct RowFilter: Sendable {
 
     /// Whether `--exclude-table` leaves a table out.
     package func excludes(database: String, table: String) -> Bool {
-        excludedTables.contains { $0.matches(database: database, table: table) }
+        !excludedTables.isEmpty && !excludedTableIndex.matching(database: database, table: table).isEmpty
     }
 
     package func wants(_ kind: ChangeKind) -> Bool {

@@ -65,8 +65,8 @@ package struct RowMatcher: ~Copyable {
     ) -> Truth {
         switch expression {
         case .test(let test):
-            if isAfter, let place = rows.afterPlace(of: test.column) { return test.truth(of: rows.after(place), &scratch) }
-            guard let place = rows.beforePlace(of: test.column) else { return .missing }
+            if isAfter, let place = rows.afterIndex(of: test.column) { return test.truth(of: rows.after(place), &scratch) }
+            guard let place = rows.beforeIndex(of: test.column) else { return .missing }
             return test.truth(of: rows.before(place), &scratch)
         case .not(let part): return truth(of: part, rows, isAfter: isAfter).not
         case .has(let part, let wanted): return truth(of: part, rows, isAfter: isAfter).is(wanted)
@@ -89,21 +89,11 @@ package struct RowMatcher: ~Copyable {
 extension RowReader {
     /// Whether the row is updated, and a column gets another value. If only the after image has the column, it counts as changed.
     package func changes(column: Int) -> Bool {
-        guard event.hasBefore, let place = afterPlace(of: column) else { return false }
+        guard event.hasBefore, let place = afterIndex(of: column) else { return false }
         let value = after(place)
         // The bytes of a partial JSON value are a list of changes.
         if value.isPartial { return !value.bytes.isEmpty }
-        guard let old = beforePlace(of: column) else { return true }
+        guard let old = beforeIndex(of: column) else { return true }
         return !value.isSame(as: before(old))
-    }
-
-    /// The index of a column's value in the before image; nil if the image does not have it. Most images hold all columns, so the column's
-    /// own index is tried first.
-    fileprivate func beforePlace(of column: Int) -> Int? {
-        column < beforeCount && before(column).columnIndex == column ? column : beforeIndex(of: column)
-    }
-
-    fileprivate func afterPlace(of column: Int) -> Int? {
-        column < afterCount && after(column).columnIndex == column ? column : afterIndex(of: column)
     }
 }

@@ -18,6 +18,10 @@ package enum GTIDFile {
         let lines = SavedText.lines(bytes).map { String(decoding: $0, as: UTF8.self) }
         var sets: [String] = []
         for (index, line) in lines.enumerated() {
+            if GTIDSelection(plain: line)?.isEmpty == false {
+                sets.append(line)
+                continue
+            }
             // jq and spreadsheets write quotes, and some spreadsheets separate values with semicolons or tabs.
             let content = String(line.prefix { $0 != "#" }).asTypedGTIDSet.filter { $0 != "\"" && $0 != "'" && $0 != "\u{1a}" }
             let set = content.split { $0 == "," || $0 == ";" || $0 == "\t" }.joined(separator: ",")

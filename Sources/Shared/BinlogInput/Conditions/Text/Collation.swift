@@ -22,6 +22,8 @@ enum Collation: Sendable {
     /// For `BINARY`, and for values that are only shown as text.
     static let exact: Collation = .binary(pads: false, orderedBelow: .max)
 
+    var isExact: Bool { if case .binary(pads: false, orderedBelow: .max) = self { true } else { false } }
+
     /// The collation of a text, ENUM or SET column.
     init(of column: TableMapEvent.Column) {
         // A schema gives only the charset. Its columns get an id of that charset which is neither binary nor MySQL's default.

@@ -12,8 +12,8 @@ struct ComparedText: Sendable {
     private static let digraphs: Set<[UInt32]> = Set(
         ["aa", "ch", "cs", "dh", "dz", "gy", "lj", "ll", "ly", "nj", "ny", "sz", "ty", "zs"].map { $0.unicodeScalars.map(\.value) })
 
-    private let bytes: [UInt8]
-    private let collation: Collation
+    let bytes: [UInt8]
+    let collation: Collation
 
     init(_ bytes: [UInt8], _ collation: Collation) { (self.bytes, self.collation) = (bytes, collation) }
 

@@ -19,7 +19,7 @@ struct Readings: Sendable {
     }
 
     /// The letters that a character may have in any collation: `u`, `ue` or `y` for `ü`.
-    private func readings(of character: UInt32) -> [[UInt32]] {
+    func readings(of character: UInt32) -> [[UInt32]] {
         // Older collations treat all characters beyond U+FFFF as equal.
         [BaseLetters.of(character)] + (others[character] ?? []) + (character > 0xFFFF ? [BaseLetters.of(Self.replacementCharacter)] : [])
     }
@@ -33,12 +33,14 @@ struct Readings: Sendable {
     /// Whether some collation may treat two texts as equal.
     func mayBeEqual(_ first: UnsafeRawBufferPointer, _ second: UnsafeRawBufferPointer) -> Bool {
         if mayHaveSameLetters(first, second) { return true }
-        guard !digraphs.isEmpty else { return false }
-        return withoutDigraphs(first).withUnsafeBytes { one in withoutDigraphs(second).withUnsafeBytes { mayHaveSameLetters(one, $0) } }
+        guard let one = withoutDigraphs(first), let other = withoutDigraphs(second) else { return false }
+        return one.withUnsafeBytes { one in other.withUnsafeBytes { mayHaveSameLetters(one, $0) } }
     }
 
-    /// A text in which each digraph is reduced to its first letter, so that both spellings of a doubled one are equal.
-    private func withoutDigraphs(_ text: UnsafeRawBufferPointer) -> [UInt8] {
+    /// A text in which each digraph is reduced to its first letter, so that both spellings of a doubled one are equal. Nil if the
+    /// collation has no digraphs.
+    func withoutDigraphs(_ text: UnsafeRawBufferPointer) -> [UInt8]? {
+        guard !digraphs.isEmpty else { return nil }
         var kept: [UInt8] = []
         for byte in text where !digraphs.contains([kept.last ?? 0, byte].map { UInt32($0).lowercasedASCII }) { kept.append(byte) }
         return kept
