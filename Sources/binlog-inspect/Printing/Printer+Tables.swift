@@ -14,7 +14,7 @@ extension Printer {
         return ([own] + names(of: own, at: offset, in: file)).first { options.rows.wants(database: $0.database, table: $0.table) }
     }
 
-    func printing(of table: TableMapEvent, at offset: UInt64, counts: TableCounts?) -> TablePrinting {
+    func printing(of table: TableMapEvent, _ texts: ColumnTexts, at offset: UInt64, counts: TableCounts?) -> TablePrinting {
         var map = table
         let name = Self.selectedName(of: table, at: offset, in: file, options)
         if name != nil, let survey = file.survey, !options.rows.conditions.isEmpty || tellsStory || options.redaction != nil {
@@ -26,7 +26,7 @@ extension Printer {
         if case .undecidable = rows, !selectsChanges { reportNameless(table) }
         if case .exists(let today)? = map.fate { noteReusedNames(of: table, today) }
         // SQL repeats the change in the table of that time.
-        let printing = TablePrinting(options.format == .sql ? table : map, rows, counts: counts, isForSQL: options.format == .sql)
+        let printing = TablePrinting(options.format == .sql ? table : map, texts, rows, counts: counts, isForSQL: options.format == .sql)
         printing.lastName = Self.names(of: printing.name, at: offset, in: file).last ?? printing.name
         if name != nil, options.format != .sql { mask(printing, map, at: offset) }
         if options.format == .sql { printing.misspeltRule = options.rewrite.misspeltRule(for: table.database) }

@@ -64,6 +64,9 @@ struct Printer: ~Copyable {
     private var decoder = RowDecoder?.none
     /// The printing of the tables that the decoder knows.
     private(set) var tables = TableCache<TablePrinting>(maxCount: RowDecoder.maxTables, maxWeight: RowDecoder.maxColumns)
+    /// The last decoder, while the next file has no format yet.
+    private var earlierDecoder: RowDecoder?
+    private var sharedTexts: [SharedColumns: ColumnTexts] = [:]
     private var decompressor = CompressedEventReader()
 
     init(_ options: PrintOptions) {
@@ -175,9 +178,13 @@ struct Printer: ~Copyable {
         name.append(jsonString: next.name)
         fileNameInJSON = name.bytes.array
         tables.removeAll()
-        decoder = next.description.map { RowDecoder(format: $0) }
-        if let description = next.description { layout = EventLayout(description) }
+        earlierDecoder = decoder.take() ?? earlierDecoder
         isMariaDB = ServerVersion(parsing: next.description?.serverVersion ?? "").isMariaDB
+        guard let description = next.description else { return }
+        layout = EventLayout(description)
+        var decoder = RowDecoder(format: description)
+        if let earlier = earlierDecoder.take(), !decoder.inheritColumns(from: earlier) { sharedTexts.removeAll() }
+        self.decoder = decoder
     }
 
     /// The position of printed events.
@@ -439,7 +446,11 @@ struct Printer: ~Copyable {
         }
         guard let table else { return }
         let counts = options.format == .summary ? summary.counts(of: table) : nil
-        tables.insert(printing(of: table, at: offset, counts: counts), for: table.tableID, weight: table.columns.count)
+        let shared = decoder?.sharedColumns(of: table.tableID)
+        let texts = shared.flatMap { sharedTexts[$0] } ?? ColumnTexts(table.columns)
+        if let shared { sharedTexts[shared] = texts }
+        let printing = printing(of: table, texts, at: offset, counts: counts)
+        tables.insert(printing, for: table.tableID, weight: shared == nil || printing.sql != nil ? table.columns.count : 1)
     }
 
     private mutating func takeCompressed(_ event: RawSpan, _ place: Place?, _ checksum: ChecksumAlgorithm) throws(CodecError) {
@@ -563,7 +574,7 @@ struct Printer: ~Copyable {
     /// Adds the selected rows of an event to the summary.
     private mutating func count(_ count: UInt64, _ action: RowsEvent.Action, _ table: TablePrinting, byteCount: Int) {
         guard count > 0 else { return }
-        table.counts?.add(count, action, byteCount: UInt64(byteCount))
+        if let counts = table.counts { summary.add(count, action, byteCount: UInt64(byteCount), to: counts) }
         summary.intervals.add(rows: count, action, at: transaction.time ?? 0)
     }
 }

@@ -6,6 +6,10 @@ struct RowSummary {
     private static let maxNotes = 100
 
     private(set) var tables: [String: TableCounts] = [:]
+    /// The tables that were counted since ``takeChanges()``. A batch has only some of thousands of tables.
+    private var counted: [TableCounts] = []
+    /// In the result of ``takeChanges()``: what was counted for each table of the thread.
+    private var changes: [(table: TableCounts, numbers: TableCounts.Numbers)] = []
     /// INCIDENT events, which report that the server lost other events.
     private(set) var incidentCount: UInt64 = 0
     /// Pieces of row events whose rows are not counted.
@@ -25,17 +29,28 @@ struct RowSummary {
     }
 
     /// The counters of a table.
-    mutating func counts(of table: TableMapEvent) -> TableCounts {
-        let name = table.printedName
+    mutating func counts(of table: TableMapEvent) -> TableCounts { counts(named: table.printedName) }
+
+    private mutating func counts(named name: String) -> TableCounts {
         if let counts = tables[name] { return counts }
         let counts = TableCounts(name)
         tables[name] = counts
         return counts
     }
 
+    /// Counts rows of an event.
+    ///
+    /// - Parameter table: from ``counts(of:)``.
+    mutating func add(_ count: UInt64, _ action: RowsEvent.Action, byteCount: UInt64, to table: TableCounts) {
+        if table.numbers.byteCount == 0 { counted.append(table) }
+        table.numbers.add(count, action, byteCount: byteCount)
+    }
+
+    /// - Parameter other: from ``takeChanges()``.
     mutating func merge(_ other: RowSummary) {
-        for (name, counts) in other.tables {
-            if let own = tables[name] { own.add(counts) } else { tables[name] = counts }
+        for (table, numbers) in other.changes {
+            if table.total == nil { table.total = counts(named: table.name) }
+            table.total?.numbers.add(numbers)
         }
         intervals.merge(other.intervals)
         incidentCount += other.incidentCount
@@ -49,7 +64,8 @@ struct RowSummary {
     /// Returns what was counted since the last call.
     mutating func takeChanges() -> RowSummary {
         var taken = self
-        taken.tables = tables.filter { $1.byteCount > 0 }.mapValues { $0.take() }
+        (taken.tables, taken.counted) = ([:], [])
+        taken.changes = counted.map { ($0, exchange(&$0.numbers, with: TableCounts.Numbers())) }
         self = RowSummary(tables: tables)
         intervals = taken.intervals
         taken.intervals = intervals.takeChanges()
@@ -57,41 +73,39 @@ struct RowSummary {
     }
 }
 
-/// Row changes of one table. One thread at a time uses it.
+/// Row changes of one table.
 final class TableCounts {
-    let name: String
-    @exclusivity(unchecked) private(set) var inserts: UInt64 = 0
-    @exclusivity(unchecked) private(set) var updates: UInt64 = 0
-    @exclusivity(unchecked) private(set) var deletes: UInt64 = 0
-    /// The size of its row events, with their headers.
-    @exclusivity(unchecked) private(set) var byteCount: UInt64 = 0
+    struct Numbers {
+        private(set) var inserts: UInt64 = 0
+        private(set) var updates: UInt64 = 0
+        private(set) var deletes: UInt64 = 0
+        /// The size of its row events, with their headers.
+        private(set) var byteCount: UInt64 = 0
 
-    var rows: UInt64 { inserts + updates + deletes }
+        var rows: UInt64 { inserts + updates + deletes }
 
-    init(_ name: String) { self.name = name }
+        fileprivate mutating func add(_ count: UInt64, _ action: RowsEvent.Action, byteCount: UInt64) {
+            self.byteCount += byteCount
+            switch action {
+            case .insert: inserts += count
+            case .update, .partialUpdate: updates += count
+            case .delete: deletes += count
+            }
+        }
 
-    /// Counts rows of an event.
-    func add(_ count: UInt64, _ action: RowsEvent.Action, byteCount: UInt64) {
-        self.byteCount += byteCount
-        switch action {
-        case .insert: inserts += count
-        case .update, .partialUpdate: updates += count
-        case .delete: deletes += count
+        fileprivate mutating func add(_ other: Numbers) {
+            inserts += other.inserts
+            updates += other.updates
+            deletes += other.deletes
+            byteCount += other.byteCount
         }
     }
 
-    /// Returns its counts, and resets them.
-    func take() -> TableCounts {
-        let taken = TableCounts(name)
-        taken.add(self)
-        (inserts, updates, deletes, byteCount) = (0, 0, 0, 0)
-        return taken
-    }
+    let name: String
+    /// Only the owner of its ``RowSummary`` uses them.
+    @exclusivity(unchecked) fileprivate(set) var numbers: Numbers = Numbers()
+    /// The counts of all threads for this table. Only the thread that merges uses this.
+    @exclusivity(unchecked) fileprivate var total: TableCounts?
 
-    func add(_ other: TableCounts) {
-        inserts += other.inserts
-        updates += other.updates
-        deletes += other.deletes
-        byteCount += other.byteCount
-    }
+    init(_ name: String) { self.name = name }
 }

@@ -8,13 +8,11 @@ final class TablePrinting {
     let lacksNames: Bool
     /// Counts the rows; nil if they are not counted.
     let counts: TableCounts?
-    /// The names of the columns, for a line of text; `@1` if a name is not known.
-    let names: [String]
     /// `database.table`, for a line of text.
     let textName: [UInt8]
-    /// `name=`, or `@1=` if the name is not known.
+    /// See ``ColumnTexts``.
+    let names: [String]
     let textLabels: ColumnLabels
-    /// `"name":`.
     let jsonLabels: ColumnLabels
     /// `"database":"…","table":"…"`.
     let jsonName: [UInt8]
@@ -51,22 +49,12 @@ final class TablePrinting {
     func hides(_ column: Int) -> Bool { !hidden.isEmpty && hidden[column] }
 
     /// - Parameter rows: The rows that are selected.
-    init(_ map: TableMapEvent, _ rows: WantedRows, counts: TableCounts?, isForSQL: Bool) {
+    init(_ map: TableMapEvent, _ texts: ColumnTexts, _ rows: WantedRows, counts: TableCounts?, isForSQL: Bool) {
         textName = Array(map.printedName.utf8)
         name = TableName(database: map.database, table: map.table)
         (lastName, key) = (name, map.keyColumns)
         self.counts = counts
-        let names = map.columns.enumerated().map { $1.name ?? "@\($0 + 1)" }
-        let printedNames = names.map(\.onOneLine)
-        self.names = printedNames
-        textLabels = ColumnLabels(printedNames.map { Array("\($0)=".utf8) }, separator: Array(", ".utf8))
-        let quoted = names.map { name in
-            var sink = ByteSink(capacity: 64)
-            sink.append(jsonString: name)
-            sink.append(UInt8(ascii: ":"))
-            return sink.bytes.array
-        }
-        jsonLabels = ColumnLabels(quoted, separator: [UInt8(ascii: ",")])
+        (names, textLabels, jsonLabels) = (texts.names, texts.textLabels, texts.jsonLabels)
         var sink = ByteSink(capacity: 64)
         sink.append("\"database\":")
         sink.append(jsonString: map.database)

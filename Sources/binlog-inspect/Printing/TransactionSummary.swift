@@ -127,18 +127,18 @@ struct TransactionSummary {
     }
 
     private func appendTables(_ rows: RowSummary, _ barWidth: Int, _ text: inout ByteSink) {
-        let tables = rows.tables.values.sorted { ($1.rows, $0.name) < ($0.rows, $1.name) }
-        guard let most = tables.first?.rows else { return }
+        let tables = rows.tables.values.sorted { ($1.numbers.rows, $0.name) < ($0.numbers.rows, $1.name) }
+        guard let most = tables.first?.numbers.rows else { return }
         text.append("\n          rows       inserts       updates       deletes           bytes  table\n")
         for table in tables {
-            text.append(spacePadded: table.rows, width: 14)
-            text.append(spacePadded: table.inserts, width: 14)
-            text.append(spacePadded: table.updates, width: 14)
-            text.append(spacePadded: table.deletes, width: 14)
-            text.append(spacePadded: table.byteCount, width: 16)
+            text.append(spacePadded: table.numbers.rows, width: 14)
+            text.append(spacePadded: table.numbers.inserts, width: 14)
+            text.append(spacePadded: table.numbers.updates, width: 14)
+            text.append(spacePadded: table.numbers.deletes, width: 14)
+            text.append(spacePadded: table.numbers.byteCount, width: 16)
             text.append(text: "  \(table.name)")
             if barWidth > 0, most > 0 {
-                text.append(text: "  " + Self.bar(table.rows, of: most, width: barWidth))
+                text.append(text: "  " + Self.bar(table.numbers.rows, of: most, width: barWidth))
             }
             text.append("\n")
         }

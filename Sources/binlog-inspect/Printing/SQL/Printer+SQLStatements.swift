@@ -4,6 +4,7 @@ import Common
 extension Printer {
     /// Prints a statement that is logged as text, or its effect on the transaction.
     mutating func printSQLStatement(_ query: borrowing QueryEvent, _ header: EventHeader, _ place: Place?) throws(CodecError) {
+        if query.query.spells("BEGIN") { return open(RedoScript.begin, place) }
         let words = StatementWords(query.query)
         guard let kind = ChangeKind(words) else { return printControl(query, words, place) }
         guard place != nil else { return }

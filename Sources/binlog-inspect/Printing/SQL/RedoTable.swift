@@ -29,6 +29,8 @@ final class RedoTable {
     /// The JSON columns that statements write or compare.
     private let jsonColumns: [Int]
     private var hasReportedZone = false
+    /// For inserts, updates and deletes, the last round of ``TriggerChecks`` that has had one.
+    private var checkedRounds: SIMD3<Int> = SIMD3(repeating: -1)
     /// Integer columns for which the binlog does not say whether they are unsigned.
     private let unsignedUnknown: [Int]
 
@@ -102,6 +104,11 @@ final class RedoTable {
             guard let index = rows.afterIndex(of: column), let value = rows.after(index).integer else { continue }
             if Int64(bitPattern: value) < 0 { throw unknown("whether its column \(column + 1) is unsigned") }
         }
+    }
+
+    /// Records that the triggers for a kind of change are checked. Returns false if that was recorded before in the same round.
+    func recordCheck(of kind: ChangeKind, in round: Int) -> Bool {
+        exchange(&checkedRounds[kind == .insert ? 0 : kind == .update ? 1 : 2], with: round) != round
     }
 
     /// Reports that the time zone of the table's writers is not known.

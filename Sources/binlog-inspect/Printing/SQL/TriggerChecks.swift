@@ -14,19 +14,18 @@ struct TriggerChecks {
     private var printed: Set<Subject> = []
     /// The tables for which the account's privilege was checked.
     private var checked: Set<TableName> = []
-    /// The subject of the last event. It saves the look-up for most events.
-    private var last: (table: TablePrinting, kind: ChangeKind)?
+    /// Counts the calls of ``removeAll()``. A table remembers its checks with this number, which saves the look-up for most events.
+    private var round: Int = 0
 
     mutating func removeAll() {
         printed.removeAll(keepingCapacity: true)
         checked.removeAll(keepingCapacity: true)
-        last = nil
+        round += 1
     }
 
     /// Appends the check for a kind of change of a table, unless it was printed already.
     mutating func append(for table: TablePrinting, _ kind: ChangeKind, to sink: inout ByteSink) {
-        guard last?.table !== table || last?.kind != kind else { return }
-        last = (table, kind)
+        guard table.sql?.recordCheck(of: kind, in: round) != false else { return }
         guard printed.insert(Subject(table: table.name, kind: kind)).inserted else { return }
         let (database, name) = (Self.literal(table.name.database), Self.literal(table.name.table))
         func stop(if condition: String, _ reason: String) {
