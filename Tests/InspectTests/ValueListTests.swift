@@ -19,9 +19,11 @@ import Testing
         }
         let event = RowScript.insert([column])
         let found = try decoder.plan(for: event.span.bytes)
-        var rows = try decoder.rows(of: event.span.bytes, plan: try #require(found))
+        let plan = try #require(found)
+        var rows = try decoder.rows(of: event.span.bytes, plan: plan)
         _ = try rows.next()
-        var (scratch, truths) = (ComparisonScratch(), [Truth]())
+        var scratch = ComparisonScratch()
+        var truths: [Truth] = []
         for text in conditions {
             var compiler = ConditionCompiler(try RowCondition(parsing: text), map, indices: [0])
             var expression = try compiler.compile()

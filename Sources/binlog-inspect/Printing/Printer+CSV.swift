@@ -10,7 +10,8 @@ extension Printer {
 
     mutating func printCSV(_ rows: inout RowReader, _ table: TablePrinting, _ header: EventHeader, _ place: Place) throws(CodecError) {
         let isUpdate = rows.event.hasBefore && rows.event.hasAfter
-        var (head, tail) = (ByteSink(capacity: 256), ByteSink(capacity: 256))
+        var head = ByteSink(capacity: 256)
+        var tail = ByteSink(capacity: 256)
         appendHead(header, table.name, rows.event.action.kind.rawValue, to: &head)
         appendTail(transaction.query, invoker: nil, note: nil, place, to: &tail)
         let eventHeadCount = head.count

@@ -161,7 +161,8 @@ import Testing
                 (table.columns[0].name, table.columns[0].isUnsigned) = ("c\(id % 10)", id % 2 == 0)
             }
         }
-        var (writer, output) = (ValueWriter(), ByteSink())
+        var writer = ValueWriter()
+        var output = ByteSink()
         for id in 1...40 as ClosedRange<UInt8> {
             var changed = RowScript.insert([column])
             changed[EventHeader.byteCount] = id
