@@ -71,7 +71,9 @@ struct TargetOptions: ParsableArguments {
     var conflicts: String?
 
     @Option(
-        help: ArgumentHelp("With --repair: commit after at most this many rows; all for one transaction. (default: 5000)", valueName: "n"))
+        help: ArgumentHelp(
+            "With --repair: commit after at most this many rows; all for one transaction. (default: 5000, or more without a primary key)",
+            valueName: "n"))
     var partRows: PartRows?
 
     @Option(help: ArgumentHelp("With --repair: pause while this replica lags more than 5 seconds. May be repeated.", valueName: "URL"))
@@ -148,7 +150,7 @@ struct TargetOptions: ParsableArguments {
 
     var repairSettings: RepairSettings {
         var settings = RepairSettings()
-        if let partRows { settings.partRows = partRows.count }
+        if let partRows { (settings.partRows, settings.limitsScans) = (partRows.count, partRows.count != nil) }
         settings.overwrites = onConflict == .overwrite
         settings.conflictsPath = conflicts
         settings.replicas = replica

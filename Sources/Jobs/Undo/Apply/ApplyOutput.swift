@@ -33,6 +33,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     /// The reason why the work ends.
     private var failure: ToolError?
     private var number: UInt64 = 0
+    private var statementCount: UInt64 = 0
     private var rowCount: UInt64 = 0
     private var isInTransaction = false
     private var place: EventPlace?
@@ -57,6 +58,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
 
     mutating func beginStatement() {
         tableCount = 0
+        statementCount += 1
         undoer.writer.rowEvents.beginStatement()
     }
 
@@ -99,6 +101,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         if table.target.replacedStatements.contains(plan.event.action.undoingStatement) {
             source.rowEvent = try undoer.writer.rowEvents.head(of: event, plan)
         }
+        source.statement = statementCount
         source.sharesStatement = tableCount > 1
         let isWanted = schedule.wants(source)
         // The server's checks need the order of the log, also between tables.

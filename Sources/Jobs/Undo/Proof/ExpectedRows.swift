@@ -62,17 +62,22 @@ final class ExpectedRows {
     /// - Parameters:
     ///   - layout: ``table``, or one that ``ProofTable/isLike(_:)`` it.
     ///   - count: How many such rows there must be; 0 if there must be no row with its identity.
-    func add(_ row: borrowing RowReader, before isBefore: Bool, _ undo: UndoTable, _ layout: ProofTable, count: Int, at place: EventPlace?)
-    {
+    /// - Returns: Its index in ``rows``. Equal rows without a key have the same one.
+    @discardableResult
+    func add(
+        _ row: borrowing RowReader, before isBefore: Bool, _ undo: UndoTable, _ layout: ProofTable, count: Int, at place: EventPlace?
+    ) -> Int {
         let start = values.count
         let identity = appendValues(of: row, before: isBefore, undo, layout, upTo: count == 0 ? layout.identityCount : layout.columns.count)
         if !table.hasKey, let index = places[identity] {
             rows[index].count += count
-            return values.truncate(to: start)
+            values.truncate(to: start)
+            return index
         }
         places[identity] = rows.count
         rows.append(Row(values: start..<values.count, firstPart: parts.count, count: count, isAbsent: count == 0, place: place))
         appendSelection(of: row, before: isBefore, undo, layout)
+        return rows.count - 1
     }
 
     /// Stops expecting the row as a change has left it, because that change is undone now.
@@ -161,10 +166,15 @@ final class ExpectedRows {
     ///
     /// - Returns: The number of the query, for ``take(_:ofQuery:)``.
     func appendQuery(for chosen: [Int], into sink: inout ByteSink) -> Int {
-        queryCount += 1
-        for row in chosen { (rows[row].query, rows[row].foundCount) = (queryCount, 0) }
         sink.append(contentsOf: table.head)
         sink.append(" WHERE ")
+        return beginQuery(for: chosen, condition: &sink)
+    }
+
+    /// Like ``appendQuery(for:into:)``, but appends only the condition. The query must begin with the table's ``ProofTable/columns``.
+    func beginQuery(for chosen: [Int], condition sink: inout ByteSink) -> Int {
+        queryCount += 1
+        for row in chosen { (rows[row].query, rows[row].foundCount) = (queryCount, 0) }
         appendCondition(for: chosen, into: &sink)
         return queryCount
     }
@@ -198,7 +208,8 @@ final class ExpectedRows {
                 sink.append(contentsOf: filter.subject)
                 sink.append(known.isEmpty ? " IS NULL" : " IS NULL OR ")
             }
-            for (position, row) in known.enumerated() {
+            var listed: Set<[UInt8]> = []
+            for (position, row) in known.enumerated() where table.hasKey || listed.insert(Array(text(row, part))).inserted {
                 if position == 0 { sink.append(contentsOf: filter.subject) }
                 sink.append(position == 0 ? " IN (" : ",")
                 sink.append(text(row, part).bytes)
@@ -224,18 +235,21 @@ final class ExpectedRows {
     // MARK: - Answers
 
     /// Takes a row of the answer to ``appendQuery(for:into:)``.
-    func take(_ found: [[UInt8]?], ofQuery query: Int) {
+    ///
+    /// - Returns: The index of the equal one in ``rows``; nil if there is none.
+    func take(_ found: [[UInt8]?], ofQuery query: Int) -> Int? {
         let start = values.count
         defer { values.truncate(to: start) }
         append(found)
         let (hash, end) = identity(at: start)
-        guard let index = places[hash], rows[index].query == query else { return }
+        guard let index = places[hash], rows[index].query == query else { return nil }
         let actual = UnsafeRawBufferPointer(rebasing: values.unsafeBytes[start..<(rows[index].isAbsent ? end : values.count)])
-        if actual.bytes.isEqual(to: UnsafeRawBufferPointer(rebasing: values.unsafeBytes[rows[index].values]).bytes) {
-            rows[index].foundCount += 1
-        } else {
+        guard actual.bytes.isEqual(to: UnsafeRawBufferPointer(rebasing: values.unsafeBytes[rows[index].values]).bytes) else {
             rows[index].other = Array(actual)
+            return nil
         }
+        rows[index].foundCount += 1
+        return index
     }
 
     /// Takes a row of the answer to ``appendQuery(forRowsLike:into:)``, and keeps the row with the most equal values.

@@ -3,7 +3,7 @@ import Common
 import MySQLClient
 import MySQLWire
 
-/// Proves that rows on a server are as their old images say.
+/// Proves that rows on a server are as their images say.
 ///
 /// It collects rows, reads many of them with one query, and compares the values here (``ReadBack``). Literals only select the rows. So if
 /// the server has read a literal wrongly, the row is different or missing; it cannot pass. A query may select many other rows of a table
@@ -13,6 +13,13 @@ import MySQLWire
 ///     proof.expect(row, table, at: place)
 ///     for difference in try proof.differences() { … }
 final class RowProof {
+    /// The images that the rows must match.
+    enum Images {
+        case before
+        /// Generated columns are not compared.
+        case after
+    }
+
     /// A row that is not as expected.
     struct Difference {
         var place: EventPlace?
@@ -45,10 +52,14 @@ final class RowProof {
     /// A server tests each row that it finds against all conditions.
     private static let maxConditions = 32
     private static let similarRows = 16
+    /// Each search for similar rows reads the whole table, so only the first differences get one.
+    private static let maxSearches = 16
     private static let keptBytes = 64 << 10
     private static let maxKeptTables = 64
 
     private let target: Target
+    private let images: Images
+    private var searchCount = 0
     private var layouts: [UInt64: ProofTable] = [:]
     private var groups: [TableName: ExpectedRows] = [:]
     /// The groups with rows.
@@ -62,7 +73,7 @@ final class RowProof {
     private var limited: [Query] = []
     private var statement = ByteSink(capacity: 1 << 12)
 
-    init(_ target: Target) { self.target = target }
+    init(_ target: Target, of images: Images = .before) { (self.target, self.images) = (target, images) }
 
     var isEmpty: Bool { open.isEmpty }
     var isFull: Bool { keyedCount >= Self.maxKeyedRows || rowCount >= Self.maxRows || byteCount >= Self.maxBytes }
@@ -77,7 +88,7 @@ final class RowProof {
         var layout = table.proof ?? layouts[table.map.tableID].flatMap { $0.map == table.map ? $0 : nil }
         if layout?.present != present { layout = nil }
         if layout == nil, layouts.count >= Self.maxKeptTables { layouts.removeAll() }
-        let known = layout ?? ProofTable(table, present: present)
+        let known = layout ?? ProofTable(table, present: present, readsGenerated: images == .before)
         if layout == nil { layouts[table.map.tableID] = known }
         table.proof = known
         if current?.layout === known { return true }
@@ -93,11 +104,11 @@ final class RowProof {
         return true
     }
 
-    /// Expects a row as it was before its change.
+    /// Expects a row as one of the ``Images`` has it.
     ///
     /// - Parameter count: How many equal rows there must be, in a table without a key.
     func expect(_ row: borrowing RowReader, _ table: UndoTable, count: Int = 1, at place: EventPlace?) {
-        add(row, before: true, table, count: count, at: place)
+        add(row, before: images == .before, table, count: count, at: place)
     }
 
     /// Expects that a row does not exist as its change has left it.
@@ -170,7 +181,7 @@ final class RowProof {
     /// Takes a row of the answer to a query.
     private func take(_ found: [[UInt8]?], to query: Query) {
         query.answeredCount += 1
-        query.group?.take(found, ofQuery: query.number)
+        _ = query.group?.take(found, ofQuery: query.number)
     }
 
     /// Reads all expected rows, and forgets them.
@@ -200,8 +211,10 @@ final class RowProof {
         var differences: [Difference] = []
         for group in open {
             for row in group.rows.indices where !group.rows[row].isAsExpected && differences.count < maxCount {
-                if !group.table.hasKey, !group.rows[row].isAbsent, group.actual(row) == nil { try findRows(like: row, in: group) }
-                differences.append(Difference(row, of: group))
+                if images == .before, !group.table.hasKey, !group.rows[row].isAbsent, group.actual(row) == nil {
+                    try findRows(like: row, in: group)
+                }
+                differences.append(Difference(row, of: group, images))
             }
         }
         return differences
@@ -209,6 +222,8 @@ final class RowProof {
 
     /// Looks for the row that the server has instead of one without a key.
     private func findRows(like row: Int, in group: ExpectedRows) throws(ToolError) {
+        guard searchCount < Self.maxSearches else { return }
+        searchCount += 1
         var (batch, queries) = (StatementBatch(), [Query]())
         appendZone(for: group, to: &batch, &queries)
         statement.removeAll(keeping: Self.keptBytes)
@@ -231,12 +246,19 @@ final class RowProof {
 extension RowProof.Difference {
     private static let maxShownColumns = 8
 
-    fileprivate init(_ index: Int, of group: ExpectedRows) {
+    fileprivate init(_ index: Int, of group: ExpectedRows, _ images: RowProof.Images) {
         let (table, row, expected) = (group.table, group.rows[index], group.expected(index))
         let shown = zip(table.columns, expected).prefix(min(table.identityCount, Self.maxShownColumns))
         let identity =
             shown.map { "\($0.name)=\($0.readBack.shown($1))" }.joined(separator: ", ")
             + (table.identityCount > Self.maxShownColumns ? ", …" : "")
+        guard images == .before else {
+            let what =
+                row.count == 1
+                ? "the row does not exist" : "found \(row.foundCount) identical rows, but expected \(row.count) after the changes"
+            self.init(place: row.place, text: "\(table.name.quoted): \(what): \(identity)")
+            return
+        }
         let what: String
         var isOfTimeZone = false
         if row.isAbsent {

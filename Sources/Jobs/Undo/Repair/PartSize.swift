@@ -20,9 +20,11 @@ struct PartSize {
 
     /// Takes the times of a part. A far or slow server needs them for any number of rows, so a smaller part would not help.
     ///
-    /// - Parameter roundTrip: That of a short statement.
-    mutating func take(rows count: Int, in duration: Duration, roundTrip: Duration, commit: Duration) {
-        let fixed = roundTrip * Self.roundTrips + commit
+    /// - Parameters:
+    ///   - roundTrip: That of a short statement.
+    ///   - scan: See ``RowUndoer/scanTime``.
+    mutating func take(rows count: Int, in duration: Duration, roundTrip: Duration, commit: Duration, scan: Duration = .zero) {
+        let fixed = roundTrip * Self.roundTrips + commit + scan
         let fitting = Double(count) * (max(Self.wanted, fixed * 2) / max(.milliseconds(1), duration - fixed))
         guard count >= rows || fitting < Double(count) else { return }
         rows = min(max(Self.minRows, Int(min(fitting, Double(2 * rows)))), limit)

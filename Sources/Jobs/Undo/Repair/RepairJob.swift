@@ -127,7 +127,9 @@ final class RepairJob: PlannedJob {
         guard !dialogue.isConfirmed || dialogue.isDryRun else { return true }
         while true {
             let (counts, examples) = try preview()
-            dialogue.show(examples.lines + RepairText.plan(counts, context.settings, triggeredTables: context.tables.triggered))
+            let (triggered, hasKeyless) = (context.tables.triggered, context.tables.tables.values.contains { !$0.hasKey })
+            dialogue.show(
+                examples.lines + RepairText.plan(counts, context.settings, triggeredTables: triggered, hasKeylessTable: hasKeyless))
             guard let (column, _) = counts.conflictingColumn, dialogue.offersChoices else { break }
             let isLeftOut = dialogue.agrees(to: "Leave \(column.onOneLine) unchanged in all rows?")
             try context.target.reconnectIfLost()

@@ -54,6 +54,7 @@ final class RepairParts: UndoSchedule {
     private var seen: FingerprintTable
     private var hasHeldRows = false
     private var size: PartSize
+    private var load = PartLoad()
     /// What the last part has needed for a short statement, and for its COMMIT.
     private var (roundTrip, commitTime): (Duration, Duration) = (.zero, .zero)
     /// The number of the small transaction whose changes are being added; nil for none.
@@ -97,8 +98,8 @@ final class RepairParts: UndoSchedule {
     }
 
     var isFull: Bool {
-        let count = undoer.changes.all.count
-        return (count - start >= (writing == nil ? PartSize.maxRows : size.rows) || undoer.changes.isFull) && end == count
+        (load.rows >= (writing == nil ? PartSize.maxRows : size.rows) || load.fillsMemory(undoer.changes))
+            && end == undoer.changes.all.count
     }
 
     func wants(_ source: RowChanges.Source) -> Bool {
@@ -110,7 +111,9 @@ final class RepairParts: UndoSchedule {
     func takeLast() throws(ToolError) {
         let changes = undoer.changes
         switch try intake.take(&changes[changes.all.count - 1], changes.images) {
-        case .wanted: return
+        case .wanted:
+            let change = changes[changes.all.count - 1]
+            return load.add(change, context.settings.limitsScans ? nil : undoer.writer.estimate(for: change))
         case .remembered: counts.remembered += 1
         case .rolledBack: counts.rolledBack += 1
         case .ofTrigger: counts.ofTriggers += 1
@@ -123,6 +126,8 @@ final class RepairParts: UndoSchedule {
 
     func flush() throws(ToolError) {
         let range = start..<end
+        let rows = min(load.rows, range.count)
+        load = PartLoad(rows: undoer.changes.all.count - range.upperBound)
         defer {
             start = range.upperBound < undoer.changes.all.count ? range.upperBound : 0
             if range.upperBound < undoer.changes.all.count { undoer.resume(from: start) } else { undoer.removeAll() }
@@ -135,7 +140,7 @@ final class RepairParts: UndoSchedule {
         if !isOneTransaction { writing.replicas.wait() }
         let began = Deadline.now
         try repair(range, writing)
-        size.take(rows: range.count, in: Deadline.now - began, roundTrip: roundTrip, commit: commitTime)
+        size.take(rows: rows, in: Deadline.now - began, roundTrip: roundTrip, commit: commitTime, scan: undoer.scanTime)
         try checkJointTransactions()
     }
 

@@ -2,6 +2,8 @@
 package struct RepairSettings {
     /// The most rows in one transaction, at least 1; nil for one transaction.
     package var partRows: Int? = 5000
+    /// Whether ``partRows`` also limits the rows of a table without a key that one scan finds. It does if the user has chosen the number.
+    package var limitsScans = false
     /// Whether rows that were changed since get their old values, too.
     package var overwrites = false
     /// The file for rows that need a decision; nil for a new file in the current folder.

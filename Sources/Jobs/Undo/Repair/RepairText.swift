@@ -3,7 +3,7 @@ import Common
 /// What `--repair` prints before and after its run.
 enum RepairText {
     /// What the run will do with the rows, as far as they are now.
-    static func plan(_ counts: RepairCounts, _ settings: RepairSettings, triggeredTables: [TableName]) -> [String] {
+    static func plan(_ counts: RepairCounts, _ settings: RepairSettings, triggeredTables: [TableName], hasKeylessTable: Bool) -> [String] {
         let kinds = [
             (counts.unchanged, "unchanged since the incident", "will be repaired"),
             (counts.changedElsewhere, "changed later, in other columns", "will be repaired; those columns are kept"),
@@ -15,7 +15,9 @@ enum RepairText {
             (counts.conflicts, "in conflict with a later change", "will be skipped and listed in a file"),
         ]
         let rows = kinds.filter { $0.0 > 0 }.map { ["  " + $0.0.counting("row"), $0.1, $0.2] }
-        let parts = settings.partRows.map { "Commits in batches of up to \(UInt64($0).counting("row"))." } ?? "Runs in one transaction."
+        let larger = hasKeylessTable && !settings.limitsScans ? ", or more in a table without a primary key" : ""
+        let parts =
+            settings.partRows.map { "Commits in batches of up to \(UInt64($0).counting("row"))\(larger)." } ?? "Runs in one transaction."
         let tables = triggeredTables.map(\.quoted).joined(separator: ", ")
         let triggers =
             settings.triggers == .fire

@@ -12,6 +12,8 @@ final class RowChanges {
         let place: EventPlace?
         /// The number of its transaction, from 1.
         let transaction: UInt64
+        /// The same for the events of one statement in the log.
+        var statement: UInt64 = 0
         /// Whether the server checks foreign keys while its rows are written.
         var checksForeignKeys = false
         /// Whether its statement has also changed another selected table.
@@ -32,6 +34,12 @@ final class RowChanges {
             self.plan = plan
             self.place = place
             self.transaction = transaction
+        }
+
+        /// Whether one statement can undo rows of this event, and of another one of the same table.
+        func canShareStatement(with other: Source) -> Bool {
+            plan.event.action == other.plan.event.action && checksForeignKeys == other.checksForeignKeys
+                && (rowEvent == nil || plan.plan === other.plan.plan && plan.event.partition == nil)
         }
     }
 
@@ -90,7 +98,9 @@ final class RowChanges {
     }
 
     /// Whether the changes use all the memory that they may use.
-    var isFull: Bool { rows.count + images.byteCount + all.count * MemoryLayout<Change>.stride >= Self.maxBytes }
+    var isFull: Bool { byteCount >= Self.maxBytes }
+    /// The memory that the changes use.
+    var byteCount: Int { rows.count + images.byteCount + all.count * MemoryLayout<Change>.stride }
 
     /// Whether changes of a table may be added: its earlier changes must have the same columns.
     func accepts(_ table: ChangedTable) -> Bool { tables[table.layout.name].map { $0 === table } ?? true }

@@ -37,6 +37,9 @@ final class RowUndoer {
     /// The change that has caused the last error; nil if it was not a single one.
     private(set) var blamed: Int?
 
+    /// The longest time that the last ``write(inBulk:beforeBulk:)`` has needed to find, or to read back, many rows without a key.
+    private(set) var scanTime = Duration.zero
+
     private var expected: [Chain: RowImages.Image] = [:]
     /// The writes for each table, in the order of the changes. Without the server's checks of foreign keys, tables are independent.
     private var writes: [[RowWriter.Write]] = []
@@ -138,15 +141,19 @@ final class RowUndoer {
                 RowWriter.Write(change: $0, assigned: self[$0].assigned, isWhole: self[$0].isWhole)
             }
         }
-        let runs = (keepsOrder ? inOrder(writes) : writes).flatMap { writer.runs(of: $0, inBulk: inBulk && !locksExactly) }
+        var runs: [ArraySlice<RowWriter.Write>] = []
+        for list in keepsOrder ? inOrder(writes) : writes { runs += try writer.runs(of: list, inBulk: inBulk && !locksExactly) }
+        scanTime = .zero
         if runs.contains(where: { $0.count > 1 }) { try beforeBulk() }
         writer.begin(isPipelined: isPipelined)
         for run in runs {
-            let first = run[run.startIndex].change
-            blamed = run.count == 1 ? first : nil
-            guard try !writer.write(run) else { continue }
-            guard rule != .wholeRows else { throw ToolError(.conflict, file: "", "a statement did not find its row") }
-            decisions[first - range.lowerBound].verdict = .conflict(.goneWithoutKey)
+            blamed = run.count == 1 ? run[run.startIndex].change : nil
+            let began = ContinuousClock.now
+            for missing in try writer.write(run) {
+                guard rule != .wholeRows else { throw ToolError(.conflict, file: "", "a statement did not find its row") }
+                decisions[missing - range.lowerBound].verdict = .conflict(.goneWithoutKey)
+            }
+            if run.count > 1, !changes[run[run.startIndex].change].table.layout.hasKey { scanTime = max(scanTime, .now - began) }
         }
         try writer.finish()
         blamed = nil
@@ -210,6 +217,8 @@ final class RowUndoer {
                 if row.event.hasBefore, !isProved(source) { proof.expect(row, sql, at: source.place) }
             }
         }
+        let began = ContinuousClock.now
+        defer { scanTime = max(scanTime, .now - began) }
         guard !proof.isEmpty, let difference = try proof.differences(maxCount: 1).first else { return }
         throw Self.wrongResult(difference.text, isOfTimeZone: difference.isOfTimeZone, at: difference.place)
     }

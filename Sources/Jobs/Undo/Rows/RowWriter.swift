@@ -1,5 +1,6 @@
 import BinlogInput
 import Common
+import LogFormat
 import MySQLClient
 
 /// Writes the old values of rows to a server, with many rows in a statement if that is possible.
@@ -22,12 +23,12 @@ final class RowWriter {
     private static let maxCases = 128
     private static let maxRunBytes = 128 << 10
     private static let keptBytes = 1 << 20
-    /// Literals of these types can lose their type or precision in a CASE.
-    private static let singleTypes: Set<ColumnType> = [.json, .geometry, .vector, .bit, .float, .double]
 
     private let target: Target
     private let changes: RowChanges
     let rowEvents = RowEventStatement()
+    private let scan: TableScan
+    private var update: UpdateStatement
     private let clockChanges: ClockChanges
     private var pipeline: Pipeline
     /// The session's settings for the statements in the pipeline: whether they are row events, and check foreign keys.
@@ -41,6 +42,8 @@ final class RowWriter {
     init(_ target: Target, _ changes: RowChanges) {
         self.target = target
         self.changes = changes
+        scan = TableScan(target, changes)
+        update = UpdateStatement(changes)
         clockChanges = ClockChanges(target)
         pipeline = Pipeline(target)
     }
@@ -48,46 +51,91 @@ final class RowWriter {
     // MARK: - Runs
 
     /// Divides the writes of one table into runs. Each run is one statement.
-    func runs(of writes: [Write], inBulk: Bool) -> [ArraySlice<Write>] {
+    func runs(of writes: [Write], inBulk: Bool) throws(ToolError) -> [ArraySlice<Write>] {
         var runs: [ArraySlice<Write>] = []
-        var start = 0
-        while start < writes.count {
-            var (end, bytes) = (start + 1, changes.bytes(of: writes[start].change).count)
-            let first = changes[writes[start].change]
-            let isCase = first.before != nil && first.after != nil && first.source.rowEvent == nil
-            let maxRows = first.after == nil ? Int.max : min(KeyCondition.maxRows(first.table.layout), isCase ? Self.maxCases : .max)
-            var seen: Set = [first.key]
-            while inBulk, end < writes.count, end - start < maxRows, isShared(writes[start], writes[end]) {
-                bytes += changes.bytes(of: writes[end].change).count
-                // A literal can be several times as long as its value.
-                guard bytes <= min(Self.maxRunBytes, target.maxStatementBytes / 16),
-                    first.after == nil || seen.insert(changes[writes[end].change].key).inserted
-                else { break }
-                end += 1
+        var estimate: TableScan.Estimate?
+        var rest = writes[...]
+        while let first = rest.first {
+            let change = changes[first.change]
+            let run = !inBulk || !isBulk(change, first.assigned) ? rest.prefix(1) : needsScan(change) ? scannedRun(in: rest) : run(in: rest)
+            rest = rest.dropFirst(run.count)
+            var minLength = Self.minRunLength
+            if run.count >= minLength, !change.table.layout.hasKey {
+                if estimate == nil { estimate = try scan.estimate(for: first.change) }
+                if needsScan(change), let estimate { minLength = estimate.minRunLength }
             }
-            if end - start < Self.minRunLength { end = start + 1 }
-            runs.append(writes[start..<end])
-            start = end
+            runs += run.count >= minLength ? [run] : run.indices.map { run[$0...$0] }
         }
         return runs
     }
 
-    private func isShared(_ first: Write, _ next: Write) -> Bool {
-        let (one, other) = (changes[first.change].source, changes[next.change].source)
-        return one.plan.event.action == other.plan.event.action && one.checksForeignKeys == other.checksForeignKeys
-            && (one.rowEvent == nil || one.plan.plan === other.plan.plan && one.plan.event.partition == nil) && isBulk(first)
-            && isBulk(next) && changes[first.change].stamps == changes[next.change].stamps
-            && (one.rowEvent == nil || first.isWhole == next.isWhole && (first.isWhole || first.assigned == next.assigned))
+    /// The last estimate for the table of a change without a key; nil if there is none, or if the change needs its own statement.
+    func estimate(for change: RowChanges.Change) -> TableScan.Estimate? {
+        !change.table.layout.hasKey && isBulk(change, change.changed) ? scan.estimates[change.table.layout.name] : nil
     }
 
-    private func isBulk(_ write: Write) -> Bool {
-        let change = changes[write.change]
+    /// Whether the row of a change must be found without a key.
+    private func needsScan(_ change: RowChanges.Change) -> Bool { !change.table.layout.hasKey && change.after != nil }
+
+    /// The first writes that share a ``TableScan``.
+    private func scannedRun(in writes: ArraySlice<Write>) -> ArraySlice<Write> {
+        let first = writes[writes.startIndex].change
+        var run = KeylessRun(changes[first])
+        var bytes = changes.bytes(of: first).count
+        for write in writes.dropFirst() {
+            bytes += changes.bytes(of: write.change).count
+            let change = changes[write.change]
+            guard bytes <= target.maxStatementBytes / 4, isBulk(change, write.assigned), run.add(change) else { break }
+        }
+        return writes.prefix(run.count)
+    }
+
+    /// The first writes that share an INSERT, or a statement that finds rows by their keys.
+    private func run(in writes: ArraySlice<Write>) -> ArraySlice<Write> {
+        let start = writes.startIndex
+        let first = changes[writes[start].change]
+        let isCase = first.before != nil && first.after != nil && first.source.rowEvent == nil
+        let maxRows = first.after == nil ? Int.max : min(KeyCondition.maxRows(first.table.layout), isCase ? Self.maxCases : .max)
+        // A row may get the key that another row of the run gives up, if the statement fixes their order.
+        let isOrdered = !isCase || first.table.layout.selection == .lists
+        var (end, bytes) = (start + 1, changes.bytes(of: writes[start].change).count)
+        var seen: Set = [first.key, first.oldKey]
+        while end < writes.endIndex, end - start < maxRows, isShared(writes[start], writes[end]) {
+            let next = changes[writes[end].change]
+            bytes += changes.bytes(of: writes[end].change).count
+            // A literal can be several times as long as its value.
+            guard bytes <= min(Self.maxRunBytes, target.maxStatementBytes / 16),
+                first.after == nil || seen.insert(next.key).inserted,
+                next.key == next.oldKey || seen.insert(next.oldKey).inserted || isOrdered
+            else { break }
+            end += 1
+        }
+        return writes[start..<end]
+    }
+
+    private func isShared(_ first: Write, _ next: Write) -> Bool {
+        let (one, other) = (changes[first.change], changes[next.change])
+        return one.source.canShareStatement(with: other.source) && isBulk(other, next.assigned) && one.stamps == other.stamps
+            && Self.keyColumns(first.assigned, of: one) == Self.keyColumns(next.assigned, of: other)
+            && (one.source.rowEvent == nil
+                || first.isWhole == next.isWhole && (first.isWhole || one.before != nil && first.assigned == next.assigned))
+    }
+
+    private static func keyColumns(_ assigned: [Int], of change: RowChanges.Change) -> ArraySlice<Int> {
+        assigned.prefix { $0 < change.table.layout.identityCount }
+    }
+
+    /// Whether a change may share its statement.
+    private func isBulk(_ change: RowChanges.Change, _ assigned: [Int]) -> Bool {
         let layout = change.table.layout
         guard change.source.sql.zoned == nil else { return false }
         guard change.after != nil else { return true }
-        guard layout.hasKey, change.key == change.oldKey else { return false }
-        if change.source.rowEvent != nil { return write.isWhole || change.before != nil }
-        return !write.assigned.contains { Self.singleTypes.contains(layout.map.columns[layout.columns[$0].index].type) }
+        // Other servers scan a table without a key for each row of an event.
+        if change.source.rowEvent != nil { return layout.hasKey || target.isMySQL8OrLater }
+        // The CASE for a second column of the key would see the new value of the first.
+        guard !layout.hasKey || Self.keyColumns(assigned, of: change).count <= 1 else { return false }
+        // In MySQL 5.7, a CASE turns JSON into text, which loses types such as DECIMAL.
+        return target.isMySQL8OrLater || !assigned.contains { layout.map.columns[layout.columns[$0].index].type == .json }
     }
 
     // MARK: - Statements
@@ -103,59 +151,82 @@ final class RowWriter {
 
     /// Executes the statement for a run.
     ///
-    /// - Returns: False if it has not found a row without a key.
+    /// - Returns: The changes without a key whose rows were not found.
     /// - Throws: `conflict` if a constraint refuses the old values, or a row with a key is not found. That may be one of an earlier run.
-    func write(_ run: ArraySlice<Write>) throws(ToolError) -> Bool {
-        let first = run[run.startIndex]
-        let change = changes[first.change]
-        let searches = !change.table.layout.hasKey && change.after != nil
+    func write(_ run: ArraySlice<Write>) throws(ToolError) -> [Int] {
+        let first = run[run.startIndex].change
+        let change = changes[first]
         let settings = (change.source.rowEvent != nil, change.source.checksForeignKeys)
         let isZoned = change.source.sql.zoned != nil
-        if searches || isZoned || settings != pipelined { try pipeline.drain() }
+        if needsScan(change) || isZoned || settings != pipelined { try pipeline.drain() }
         pipelined = settings
-        try setZone(for: first.change)
+        try setZone(for: first)
+        if change.source.rowEvent == nil { try target.checkForeignKeys(change.source.checksForeignKeys) }
         statement.removeAll(keeping: Self.keptBytes)
-        if let head = change.source.rowEvent {
-            guard try append(run, head) else { return false }
-            // It changes `foreign_key_checks` and the time of the session.
-            target.checksForeignKeys = nil
-            try pipeline.add(statement)
+        var missing: [Int] = []
+        if needsScan(change) {
+            missing = try run.count > 1 ? writeScanned(run) : writeWithoutKey(run) ? [] : [first]
+        } else if let head = change.source.rowEvent {
+            try sendRowEvent(run, head)
         } else {
-            try target.checkForeignKeys(change.source.checksForeignKeys)
-            appendSQL(run)
-            if searches { return try target.execute(statement) == run.count }
+            if change.after == nil {
+                appendInsert(run)
+            } else {
+                appendHead(run)
+                appendKeys(run)
+            }
             try pipeline.add(statement, finding: run.count)
         }
         // The next statement may need another zone.
         if isZoned { try pipeline.drain() }
-        return true
+        return missing
     }
 
-    private func appendSQL(_ run: ArraySlice<Write>) {
-        let change = changes[run[run.startIndex].change]
-        if change.after == nil {
-            appendInsert(run)
-        } else if change.before == nil {
-            statement.append(contentsOf: change.source.sql.deleteHead)
-            appendCondition(run)
+    /// Writes one row without a key.
+    ///
+    /// - Returns: False if the row does not exist.
+    private func writeWithoutKey(_ run: ArraySlice<Write>) throws(ToolError) -> Bool {
+        let first = run[run.startIndex].change
+        let head = changes[first].source.rowEvent
+        if head == nil {
+            appendHead(run)
         } else {
-            appendUpdate(run)
+            statement.append(utf8: "SELECT 1 FROM \(changes[first].table.layout.name.quoted) WHERE ")
         }
+        changes.read(first) { row, sql in SQLOutput.writeCondition(row, sql, &writer, into: &statement) }
+        statement.append(" LIMIT 1")
+        guard let head else { return try target.execute(statement) == 1 }
+        statement.append(" FOR UPDATE")
+        var isFound = false
+        try target.execute(statement) { _ in isFound = true }
+        statement.removeAll(keeping: Self.keptBytes)
+        if isFound { try sendRowEvent(run, head) }
+        return isFound
     }
 
-    /// - Returns: False if a row without a key does not exist.
-    private func append(_ run: ArraySlice<Write>, _ head: RowEventStatement.Head) throws(ToolError) -> Bool {
+    /// Writes many rows without a key.
+    ///
+    /// - Returns: The changes whose rows do not exist.
+    private func writeScanned(_ run: ArraySlice<Write>) throws(ToolError) -> [Int] {
+        let match = try scan.match(run)
+        if let first = match.found.first {
+            if let head = changes[first.change].source.rowEvent {
+                try sendRowEvent(match.found[...], head)
+            } else {
+                try target.query(TableScan.reset)
+                appendHead(match.found[...])
+                statement.append(contentsOf: match.condition)
+                try pipeline.add(statement, finding: match.found.count)
+            }
+        }
+        var missing = match.missing
+        for index in match.rest.indices { missing += try write(match.rest[index...index]) }
+        return missing
+    }
+
+    private func sendRowEvent(_ run: ArraySlice<Write>, _ head: RowEventStatement.Head) throws(ToolError) {
         let first = run[run.startIndex]
         let change = changes[first.change]
-        if !change.table.layout.hasKey, change.after != nil {
-            statement.append(utf8: "SELECT 1 FROM \(change.table.layout.name.quoted) WHERE ")
-            appendCondition(run)
-            statement.append(" FOR UPDATE")
-            var isFound = false
-            try target.execute(statement) { _ in isFound = true }
-            guard isFound else { return false }
-            statement.removeAll(keeping: Self.keptBytes)
-        }
         let now = change.stamps.isEmpty ? 0 : try now()
         do throws(CodecError) {
             if first.isWhole || change.before == nil {
@@ -164,7 +235,9 @@ final class RowWriter {
                 try rowEvents.append(run.map(\.change), of: changes, positions: first.assigned, now: now, head, into: &statement)
             }
         } catch { throw ToolError(.damaged, file: change.source.place?.path ?? "", offset: change.source.place?.offset, error.reason) }
-        return true
+        // It changes `foreign_key_checks` and the time of the session.
+        target.checksForeignKeys = nil
+        try pipeline.add(statement)
     }
 
     /// The server's time, in microseconds since 1970.
@@ -191,11 +264,20 @@ final class RowWriter {
         if statement.count > 0 { try target.execute(statement) }
     }
 
-    private func appendCondition(_ run: ArraySlice<Write>) {
-        let first = run[run.startIndex].change
-        if changes[first].table.layout.hasKey { return keys.append(run.lazy.map { ($0.change, false) }, of: changes, into: &statement) }
-        changes.read(first) { row, sql in SQLOutput.writeCondition(row, sql, &writer, into: &statement) }
-        statement.append(" LIMIT 1")
+    /// Appends an UPDATE or a DELETE, up to its WHERE.
+    private func appendHead(_ run: ArraySlice<Write>) {
+        let change = changes[run[run.startIndex].change]
+        guard change.before == nil else { return update.append(run, into: &statement) }
+        statement.append(utf8: "DELETE \(change.table.layout.indexHint)FROM \(change.table.layout.name.quoted) WHERE ")
+    }
+
+    private func appendKeys(_ run: ArraySlice<Write>) {
+        keys.append(run.lazy.map { ($0.change, false) }, of: changes, into: &statement)
+        let first = changes[run[run.startIndex].change]
+        guard run.count > 1, first.key != first.oldKey, first.table.layout.selection == .lists else { return }
+        // After `SET id=id+1`, the key of each row must be free when it is the row's turn.
+        let (old, new) = (first.before.flatMap(changes.images.firstInteger), first.after.flatMap(changes.images.firstInteger))
+        statement.append(utf8: " ORDER BY \(first.table.layout.columns[0].name)\((old ?? -1) > (new ?? -1) ? " DESC" : "")")
     }
 
     private func appendInsert(_ run: ArraySlice<Write>) {
@@ -208,57 +290,5 @@ final class RowWriter {
                 statement.append(")")
             }
         }
-    }
-
-    private func appendUpdate(_ run: ArraySlice<Write>) {
-        let table = changes[run[run.startIndex].change].table
-        statement.append(utf8: "UPDATE \(table.layout.name.quoted) SET ")
-        let positions = Set(run.lazy.flatMap(\.assigned)).sorted()
-        let stamps = changes[run[run.startIndex].change].stamps
-        for stamp in stamps {
-            let column = table.layout.columns[stamp.position]
-            statement.append(utf8: "\(column.name)=\(stamp.expression(for: table.layout.map.columns[column.index])),")
-        }
-        // The server would give these columns the present time, in the zone of this session.
-        for name in table.target.maintainedColumns.subtracting((positions + stamps.map(\.position)).map { table.names[$0] }).sorted() {
-            let quoted = ByteSink.identifier(name)
-            statement.append(contentsOf: quoted + [UInt8(ascii: "=")] + quoted + [UInt8(ascii: ",")])
-        }
-        for position in positions {
-            if position != positions[0] { statement.append(",") }
-            statement.append(utf8: table.layout.columns[position].name)
-            statement.append("=")
-            if run.count > 1 { appendCase(position, run, table.layout) } else { appendOld(position, of: run[run.startIndex].change) }
-        }
-        statement.append(" WHERE ")
-        appendCondition(run)
-    }
-
-    private func appendCase(_ position: Int, _ run: ArraySlice<Write>, _ layout: ProofTable) {
-        let hasIntegerKey = layout.selection == .lists
-        statement.append("CASE ")
-        if hasIntegerKey { statement.append(utf8: layout.columns[0].name) }
-        var isComplete = true
-        for write in run {
-            guard write.assigned.contains(position) else {
-                isComplete = false
-                continue
-            }
-            statement.append(" WHEN ")
-            if hasIntegerKey {
-                appendOld(0, of: write.change)
-            } else {
-                keys.append(CollectionOfOne((write.change, false)), of: changes, into: &statement)
-            }
-            statement.append(" THEN ")
-            appendOld(position, of: write.change)
-        }
-        if !isComplete { statement.append(utf8: " ELSE \(layout.columns[position].name)") }
-        statement.append(" END")
-    }
-
-    private func appendOld(_ position: Int, of change: Int) {
-        let column = changes[change].table.layout.columns[position].index
-        changes.read(change) { row, sql in SQLOutput.write(column, before: true, row, sql, &writer, into: &statement) }
     }
 }

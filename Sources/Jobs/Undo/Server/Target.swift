@@ -29,6 +29,7 @@ final class Target {
     var zone = SessionZone(writers: .utc)
 
     var isMariaDB: Bool { session.connection.isMariaDB }
+    var isMySQL8OrLater: Bool { !isMariaDB && !session.connection.serverVersion.hasPrefix("5.") }
 
     /// The command's byte, and the header of the packet.
     private static let statementOverheadBytes = 64

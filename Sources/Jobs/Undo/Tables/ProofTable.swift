@@ -37,6 +37,10 @@ final class ProofTable {
     let hasKey: Bool
     let selection: Selection
     let filters: [Filter]
+    /// Follows SELECT, UPDATE or DELETE, and makes MySQL find rows by their key; empty or with a space at its end.
+    ///
+    /// The statistics of a table can be far too low after a bulk load. The optimizer then scans the whole table for each range of keys.
+    let indexHint: String
     /// `SELECT … FROM …`.
     let head: [UInt8]
     /// Whether rows are read in the zone of their writers, because the server computes a virtual column when it is read.
@@ -50,8 +54,10 @@ final class ProofTable {
         .varchar, .varString, .blob,
     ]
 
-    /// - Parameter present: A bit for each column that the images have.
-    init(_ table: UndoTable, present: [UInt8]) {
+    /// - Parameters:
+    ///   - present: A bit for each column that the images have.
+    ///   - readsGenerated: Whether ``columns`` include generated ones.
+    init(_ table: UndoTable, present: [UInt8], readsGenerated: Bool = true) {
         let map = table.map
         self.map = map
         self.present = present
@@ -60,7 +66,7 @@ final class ProofTable {
         // MySQL 5.7 logs wrong values for virtual JSON columns.
         let computed = map.columns.indices.filter { index in
             let column = map.columns[index]
-            return present[bit: index] && column.name != nil && column.use.contains(.keptResult)
+            return readsGenerated && present[bit: index] && column.name != nil && column.use.contains(.keptResult)
                 && !(column.type == .json && column.use.contains(.virtual))
         }
         let key = map.primaryKey.map(\.column)
@@ -91,7 +97,10 @@ final class ProofTable {
             return filter
         }
         let expressions = columns.isEmpty ? [Array("1".utf8)] : columns.map(\.readBack.expression)
-        head = Array("SELECT ".utf8) + expressions.joined(separator: Array(", ".utf8)) + Array(" FROM \(name.quoted)".utf8)
+        // Other servers take the hint for a comment, which an asterisk in the name could end.
+        let alias = String(decoding: ByteSink.identifier(map.table), as: UTF8.self)
+        indexHint = hasKey && !alias.utf8.contains(UInt8(ascii: "*")) ? "/*+ INDEX(\(alias)) */ " : ""
+        head = Array("SELECT \(indexHint)".utf8) + expressions.joined(separator: Array(", ".utf8)) + Array(" FROM \(name.quoted)".utf8)
     }
 
     /// Whether the rows of both tables can be read and identified in the same way.

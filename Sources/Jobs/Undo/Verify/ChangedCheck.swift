@@ -13,6 +13,8 @@ struct ChangedCheck: RowCheck, ~Copyable {
     private let target: Target
     private let verification: Verification
     private let logLine: (String) -> Void
+    /// Counts the rows without a key. A query for each of them could scan the table each time.
+    private let keyless: RowProof
 
     private var place: EventPlace?
     private var writer = ValueWriter()
@@ -30,8 +32,6 @@ struct ChangedCheck: RowCheck, ~Copyable {
             /// Whether no row has this key. The server may find a row whose key has other text that is equal according to the collation. To
             /// check whether a later change left that row, the values of a key with text and the number of its mention are kept.
             case free(mention: UInt64, key: [[UInt8]])
-            /// Whether there are as many equal rows as expected.
-            case count(Int32)
         }
 
         var kind: Kind
@@ -45,6 +45,7 @@ struct ChangedCheck: RowCheck, ~Copyable {
         self.target = target
         self.verification = verification
         self.logLine = logLine
+        keyless = RowProof(target, of: .after)
     }
 
     mutating func take(_ row: borrowing RowReader, _ table: UndoTable, at place: EventPlace?) throws(ToolError) {
@@ -52,7 +53,10 @@ struct ChangedCheck: RowCheck, ~Copyable {
         if table.isFoundByKey { try ask(keyed: row, table) } else { try ask(keyless: row, table) }
     }
 
-    mutating func finish() throws(ToolError) { try flush() }
+    mutating func finish() throws(ToolError) {
+        try flush()
+        try countKeyless()
+    }
 
     // MARK: - Queries
 
@@ -87,13 +91,10 @@ struct ChangedCheck: RowCheck, ~Copyable {
 
     private mutating func ask(keyless row: borrowing RowReader, _ table: UndoTable) throws(ToolError) {
         guard let need = try verification.takeNeed(row, table) else { return }
-        begin("SELECT COUNT(*) FROM (SELECT 1")
-        appendSource(table)
-        SQLOutput.writeCondition(row, table, &writer, into: &statement)
-        statement.append(" LIMIT ")
-        statement.append(decimal: Int64(need))
-        statement.append(") AS found")
-        try end(.count(need), row, table, before: false)
+        while !keyless.accepts(table, row.event) { try countKeyless() }
+        keyless.expect(row, table, count: Int(need), at: place)
+        verification.comparedCount += 1
+        if keyless.isFull { try countKeyless() }
     }
 
     private mutating func begin(_ text: StaticString) {
@@ -147,12 +148,11 @@ struct ChangedCheck: RowCheck, ~Copyable {
         case .free(let mention, let key):
             guard let found = rows.rows.first, try !isExplained(found, key, question.table, before: mention) else { return }
             try conflict(question, "a row exists, but none is expected after the change")
-        case .count(let need):
-            let count = rows.text(row: 0, column: 0).flatMap { Int32($0) } ?? 0
-            guard count < need else { return }
-            try conflict(
-                question, need == 1 ? "the row does not exist" : "found \(count) identical rows, but expected \(need) after the changes")
         }
+    }
+
+    private func countKeyless() throws(ToolError) {
+        for difference in try keyless.differences() { try report(difference.text, at: difference.place) }
     }
 
     /// Whether a later change left the row that was found. Its key is equal according to the collation, but has other text.
@@ -164,11 +164,14 @@ struct ChangedCheck: RowCheck, ~Copyable {
     }
 
     private mutating func conflict(_ question: Question, _ what: String) throws(ToolError) {
-        verification.conflictCount += 1
-        TerminalLine.clear()
         let row = String(decoding: UnsafeRawBufferPointer(rebasing: rowTexts.unsafeBytes[question.rowText]), as: UTF8.self)
         let name = TableName(database: question.table.map.database, table: question.table.map.table).quoted
-        let text = "\(name): \(what): \(row)"
-        logLine(try question.place?.prefixing(text) ?? text)
+        try report("\(name): \(what): \(row)", at: question.place)
+    }
+
+    private func report(_ text: String, at place: EventPlace?) throws(ToolError) {
+        verification.conflictCount += 1
+        TerminalLine.clear()
+        logLine(try place?.prefixing(text) ?? text)
     }
 }
