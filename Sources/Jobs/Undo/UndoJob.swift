@@ -27,6 +27,8 @@ package struct UndoJob {
 
     /// A refusal shows so many places for one reason. `--check` lists all.
     private static let maxRepeatedReasons = 3
+    /// A client waits for each UPDATE of rollback SQL. So many take minutes across a network.
+    private static let minSlowUpdates: UInt64 = 100_000
 
     package var engine: UndoEngine
     /// Files, folders and URLs. A repair without inputs reads its target.
@@ -138,6 +140,9 @@ package struct UndoJob {
     }
 
     private func write(_ plan: Plan, _ undo: UndoEngine, transactionCount: UInt64) throws(ToolError) {
+        if let count = plan.survey?.updatedRowCount, count >= Self.minSlowUpdates {
+            logLine(.notice, "the SQL has one UPDATE for each of \(count.counting("row")); --repair changes them much faster")
+        }
         guard dialogue.isDryRun else { return try undo.write(plan, to: outputFile) }
         if let outputFile {
             // It is removed at once, because it is not finished.

@@ -16,8 +16,8 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
     private let migrator = RowMigrator()
     private var format: FileFormat?
     private var place: EventPlace?
-    /// The tables by their ids. `table` is nil if the table is in ``blockedTables``.
-    private var tables: [UInt64: (plan: RowPlan, table: (lost: Obstacle?, moved: MovedRows)?)] = [:]
+    /// A value is nil if the table is in ``blockedTables``.
+    private var tables = PlanCache<(lost: Obstacle?, moved: MovedRows)?>()
 
     init(
         _ findings: AlterationFindings, _ migrations: TableMigrations, _ history: TableHistory, blockedTables: Set<String>,
@@ -57,8 +57,7 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
     }
 
     private mutating func table(_ plan: RowPlan, at order: UInt64) -> (lost: Obstacle?, moved: MovedRows)? {
-        let id = plan.table.tableID
-        if let known = tables[id], known.plan === plan { return known.table }
+        if let known = tables.find(plan) { return known }
         let map = plan.table
         let isBlocked = blockedTables.contains("`\(map.database)`.`\(map.table)`")
         var table: (lost: Obstacle?, moved: MovedRows)?
@@ -70,7 +69,7 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
             }
             table = (lost, MovedRows(map, rows, findsRows: findsRows, keepsEmptying: keepsEmptying))
         }
-        tables[id] = (plan, table)
+        tables.insert(table, for: plan)
         return table
     }
 

@@ -11,7 +11,8 @@ struct Examination: SharedOutput, ~Copyable {
     private let rules: RowExamination.Rules
     private var serverVersion = ""
     private var reversal = RowsReversal()
-    private var table: RowExamination?
+    private var tables = PlanCache<RowExamination>()
+    private var maker = UndoTableMaker(comparesAll: false)
     /// Nil unless the findings need a survey.
     private var surveyor: Surveyor?
 
@@ -32,7 +33,7 @@ struct Examination: SharedOutput, ~Copyable {
 
     mutating func enter(_ format: FileFormat) {
         serverVersion = format.description.serverVersion
-        table = nil
+        tables.removeAll()
         surveyor?.enter(format)
     }
 
@@ -48,10 +49,10 @@ struct Examination: SharedOutput, ~Copyable {
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
         findings.noteEvent()
-        if table?.plan !== plan.plan {
-            table = RowExamination(plan.plan, at: findings.place?.order ?? 0, serverVersion: serverVersion, rules)
+        let table = tables.value(for: plan.plan) {
+            RowExamination(plan.plan, at: findings.place?.order ?? 0, serverVersion: serverVersion, rules)
         }
-        guard try table?.examine(event, plan.event, findings) ?? true else { return }
+        guard try table.examine(event, plan.event, findings, &maker) else { return }
         let hasReadRows = try surveyor?.record(event, header, plan) ?? false
         try reversal.check(event, header, plan, hasReadRows: hasReadRows)
     }

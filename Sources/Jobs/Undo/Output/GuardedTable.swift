@@ -5,28 +5,12 @@ import Common
 final class GuardedTable {
     let table: UndoTable
     let rule: ForeignKeyGuards.Rule
-    /// Whether a column can have values for which ``needsLenientMode(_:)`` is true.
-    let hasDelicateColumns: Bool
     /// Whether there is a ``ForeignKeyGuards/Rule/keyUpdates``.
     let hasKeyUpdates: Bool
     /// See ``ForeignKeyGuards/Rule/childCheck``.
     let childCheck: [UInt8]?
     /// Whether one DELETE may name several rows. Their key must consist of integers, for which each server looks up each row in the index.
     @exclusivity(unchecked) private(set) var deletesSeveralRows: Bool = false
-
-    private enum Comparison {
-        /// The condition that finds the row has compared it exactly, or SQL cannot name it.
-        case none
-        /// A label and the value are all that it needs.
-        case plain
-        /// The same, but a long value is compared by its ``ValueChecksum``.
-        case string
-        /// See ``UndoTable/hasSpecialCondition``.
-        case special
-        case json
-        /// A later ALTER TABLE may have moved the TIMESTAMP by an hour.
-        case shiftedTime
-    }
 
     /// A column that an UPDATE may have to set.
     private struct Assignment {
@@ -42,50 +26,39 @@ final class GuardedTable {
         var isChanged = false
     }
 
-    private let keyComparisons: [Comparison]
+    /// See ``GuardedColumns``.
+    private let keyComparisons: [GuardedColumns.Comparison]
     private let checksumLabels: ColumnLabels
     private let delicateColumns: [Int]
+    /// Whether a column can have values for which ``needsLenientMode(_:)`` is true.
+    var hasDelicateColumns: Bool { !delicateColumns.isEmpty }
     /// The columns that the script's UPDATEs may have to set; nil if that is not known.
     private let changedColumns: Set<String>?
     /// See ``conditionsOnAddedColumns(of:_:)``.
     private let addedConditions: [UInt8]
     /// For a column that may have ON UPDATE CURRENT_TIMESTAMP: the variable that is true if it has. It is empty for other columns.
-    private let stampVariables: [[UInt8]]
-    /// The event for which the next properties were made.
-    @exclusivity(unchecked) private var event: RowsEvent?
+    @exclusivity(unchecked) private var stampVariables: [[UInt8]] = []
+    /// Whether the properties for undoing an INSERT and an UPDATE were made. All events of a plan have the same columns.
+    @exclusivity(unchecked) private var isPrepared = (forInserts: false, forUpdates: false)
     /// Whether each value of an inserted row is compared by its label in ``UndoTable/comparedLabels`` alone.
     @exclusivity(unchecked) private var hasPlainImage = false
     /// The key's column and its place in the after image, if the key is one integer.
     @exclusivity(unchecked) private var integerKey: (column: Int, place: Int)?
-    @exclusivity(unchecked) private var insertPrefix: [UInt8] = []
+    var hasOneIntegerKey: Bool { integerKey != nil }
     /// It is not an array, because counting references and checking uniqueness took a large part of the time for a row.
     @exclusivity(unchecked) private var assignments = UnsafeMutableBufferPointer<Assignment>.allocate(capacity: 0)
-    private var documents = ByteSink(capacity: 256)
+    private var documents = ByteSink(capacity: 0)
 
     /// - Parameter migration: The one that has made the table's rows; nil if there is none.
     init(_ table: UndoTable, _ guards: ScriptGuards, _ migration: TableMigration?) {
-        let (map, name) = (table.map, TableName(table.map))
-        let key = Set(map.primaryKey.map(\.column))
+        let (name, columns) = (TableName(table.map), table.columns.guarded)
         self.table = table
         rule = guards.foreignKeys.rules[name] ?? ForeignKeyGuards.Rule()
         changedColumns = guards.survey.tables[name]?.changedColumns
         addedConditions = migration.map { Self.conditionsOnAddedColumns(of: table, $0) } ?? []
-        checksumLabels = ColumnLabels(table.names.map(ValueChecksum.label), separator: Array(" AND ".utf8))
         hasKeyUpdates = rule.keyUpdates != nil
         childCheck = rule.childCheck.map { Array($0.utf8) }
-        delicateColumns = map.columns.indices.filter { [.enumeration, .float, .json, .geometry].contains(map.columns[$0].type) }
-        hasDelicateColumns = !delicateColumns.isEmpty
-        keyComparisons = map.columns.enumerated().map { index, column in
-            // MySQL 5.7 and 8.0 find no row if the condition on a binary key is repeated.
-            guard table.isNamed[index], table.isText[index] || !key.contains(index) else { return .none }
-            if column.type == .json { return .json }
-            if column.isTimestamp, column.use.contains(.shifted) { return .shiftedTime }
-            return table.hasSpecialCondition[index] ? .special : ValueChecksum.applies(to: column) ? .string : .plain
-        }
-        stampVariables = map.columns.enumerated().map { index, column in
-            guard table.changesByItself[index], !key.contains(index), let columnName = column.name else { return [] }
-            return Array(ScriptVariable.isStamp(columnName, of: name).utf8)
-        }
+        (keyComparisons, checksumLabels, delicateColumns) = (columns.comparisons, columns.checksumLabels, columns.delicateColumns)
     }
 
     deinit { assignments.deallocate() }
@@ -104,22 +77,41 @@ final class GuardedTable {
         return conditions
     }
 
-    /// Must be called after ``UndoTable/prepare(for:)``.
+    /// Prepares it and its ``table`` for the rows of an event.
+    @inline(__always)
     func prepare(for event: RowsEvent) {
-        if self.event?.action == event.action, self.event?.hasSameColumns(as: event) == true { return }
-        self.event = event
+        table.prepare(for: event)
+        if event.action == .insert, !isPrepared.forInserts { prepareForInserts() }
+        if event.action.kind == .update, !isPrepared.forUpdates { prepareForUpdates() }
+    }
+
+    private func findKey() {
         let key = table.isFoundByKey ? table.conditionColumns : []
         let hasIntegerKey =
             !key.isEmpty && key.allSatisfy { [.tiny, .short, .int24, .long, .longLong].contains(table.map.columns[$0].type) }
         deletesSeveralRows = hasIntegerKey
         integerKey = hasIntegerKey && key.count == 1 && table.afterIndices[key[0]] >= 0 ? (key[0], table.afterIndices[key[0]]) : nil
+    }
+
+    private func prepareForInserts() {
+        isPrepared.forInserts = true
+        findKey()
         hasPlainImage =
-            hasIntegerKey && addedConditions.isEmpty
+            deletesSeveralRows && addedConditions.isEmpty
             && keyComparisons.indices.allSatisfy {
-                table.afterIndices[$0] < 0 || key.contains($0) || [.plain, .string].contains(keyComparisons[$0])
+                table.afterIndices[$0] < 0 || table.conditionColumns.contains($0) || [.plain, .string].contains(keyComparisons[$0])
             }
-        let head = table.insertPrefix.dropLast(table.filled.values.count + "VALUES (".utf8.count)
-        insertPrefix = head + Array("SELECT ".utf8) + table.filled.values
+    }
+
+    private func prepareForUpdates() {
+        isPrepared.forUpdates = true
+        findKey()
+        let (map, name) = (table.map, TableName(table.map))
+        stampVariables = map.columns.enumerated().map { index, column in
+            guard table.changesByItself[index], !map.primaryKey.contains(where: { $0.column == index }), let columnName = column.name
+            else { return [] }
+            return Array(ScriptVariable.isStamp(columnName, of: name).utf8)
+        }
         let columns = table.isNamed.indices.filter { column in
             guard table.isNamed[column], table.beforeIndices[column] >= 0 else { return false }
             return table.changesByItself[column] || table.map.columns[column].name.flatMap { changedColumns?.contains($0) } ?? true
@@ -177,8 +169,8 @@ final class GuardedTable {
     func write(_ row: borrowing RowReader, newKey: Int?, _ writer: inout ValueWriter, into sink: inout ByteSink) {
         switch row.event.action {
         case .delete:
-            sink.append(contentsOf: insertPrefix)
-            SQLOutput.writeValues(row, table, newKey: newKey, &writer, into: &sink)
+            beginInsert(table.images, in: &sink)
+            writeValues(row, newKey: newKey, &writer, into: &sink)
         case .insert:
             sink.append(contentsOf: table.deleteHead)
             writeCondition(row, &writer, into: &sink)
@@ -187,6 +179,27 @@ final class GuardedTable {
             sink.append(" WHERE ")
             writeCondition(row, &writer, into: &sink)
         }
+    }
+
+    /// Appends the INSERT for one row, up to its values.
+    @inline(__always)
+    func beginInsert(_ images: UndoColumns.Images, in sink: inout ByteSink) {
+        sink.append(contentsOf: table.insertHead)
+        sink.append(contentsOf: images.insertedNames)
+        sink.append("SELECT ")
+    }
+
+    /// Appends the values of a deleted row, with commas between them.
+    @inline(__always)
+    func writeValues(_ row: borrowing RowReader, newKey: Int?, _ writer: inout ValueWriter, into sink: inout ByteSink) {
+        if !table.columns.filled.values.isEmpty { sink.append(contentsOf: table.columns.filled.values) }
+        SQLOutput.writeValues(row, table, newKey: newKey, &writer, into: &sink)
+    }
+
+    /// Appends the key of an inserted row, if ``hasOneIntegerKey`` is true.
+    @inline(__always)
+    func writeIntegerKey(_ row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) {
+        if let (_, place) = integerKey { writer.write(row.after(place), as: .sql, into: &sink) }
     }
 
     /// Appends the condition that finds an inserted or updated row, unless it was changed since.
@@ -246,7 +259,7 @@ final class GuardedTable {
     }
 
     private func writeAssignments(_ row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) {
-        sink.append(contentsOf: table.updatePrefix)
+        table.appendUpdatePrefix(to: &sink)
         var isFirst = true
         for assignment in assignments where assignment.isChanged || assignment.changesByItself {
             let column = assignment.column
@@ -347,26 +360,22 @@ final class GuardedTable {
     }
 }
 
-/// The ``GuardedTable`` of each ``UndoTable`` that is in use.
+/// The ``GuardedTable`` of each table that is in use.
 struct GuardedTables {
-    private static let maxTables = 1024
-
     /// The migration that has made the next rows; nil if there is none.
     var migration: TableMigration?
     private let guards: ScriptGuards
-    private var known: [ObjectIdentifier: GuardedTable] = [:]
-    private var last: GuardedTable?
+    private var maker = UndoTableMaker(comparesAll: false)
+    private var known = PlanCache<GuardedTable>()
 
     init(_ guards: ScriptGuards) { self.guards = guards }
 
-    /// - Parameter table: It must be prepared for the event.
-    mutating func table(_ table: UndoTable, for event: RowsEvent) -> GuardedTable? {
-        if last?.table !== table {
-            if known.count >= Self.maxTables { known.removeAll() }
-            last = known[ObjectIdentifier(table)] ?? GuardedTable(table, guards, migration)
-            known[ObjectIdentifier(table)] = last
-        }
-        last?.prepare(for: event)
-        return last
+    mutating func removeAll() { known.removeAll() }
+
+    /// The table of an event, prepared for its rows.
+    mutating func table(_ plan: (event: RowsEvent, plan: RowPlan)) -> GuardedTable {
+        let table = known.value(for: plan.plan) { GuardedTable(maker.table(plan.plan.table, for: plan.event), guards, migration) }
+        table.prepare(for: plan.event)
+        return table
     }
 }

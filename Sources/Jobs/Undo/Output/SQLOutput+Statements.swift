@@ -12,7 +12,10 @@ extension SQLOutput {
     ) {
         switch rows.event.action {
         case .delete:
-            sink.append(contentsOf: table.insertPrefix)
+            sink.append(contentsOf: table.insertHead)
+            sink.append(contentsOf: table.images.insertedNames)
+            sink.append("VALUES (")
+            sink.append(contentsOf: table.filled.values)
             writeValues(rows, table, newKey: newKey, &writer, into: &sink)
             sink.append(");\n")
         case .insert:
@@ -59,7 +62,7 @@ extension SQLOutput {
         _ rows: borrowing RowReader, _ table: UndoTable, _ writer: inout ValueWriter, into sink: inout ByteSink
     ) -> Bool {
         guard needsStatement(rows, table) else { return false }
-        sink.append(contentsOf: table.updatePrefix)
+        table.appendUpdatePrefix(to: &sink)
         var isFirst = true
         for index in 0..<rows.beforeCount {
             let value = rows.before(index)

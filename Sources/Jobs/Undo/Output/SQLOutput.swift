@@ -2,7 +2,7 @@ import BinlogInput
 import Common
 import Glibc
 
-/// Writes SQL that undoes transactions, with one statement for each row or for a few inserted rows.
+/// Writes SQL that undoes transactions, with one statement for each row, or for a ``RowBatch``.
 ///
 /// Unless it is plain, the script guards itself: ``ScriptGuards`` query the server first, ``GuardedTable`` compares the values that a
 /// statement replaces, and ``StatementChain`` commits only whole transactions.
@@ -12,10 +12,6 @@ struct SQLOutput: SharedOutput, ~Copyable {
     private static let maxBufferedEventBytes = 1 << 20
     /// The rows of longer events get one query for child rows each, because the query repeats their keys in one string.
     private static let maxJointlyCheckedBytes = 64 << 10
-
-    /// One DELETE removes up to so many rows, or rows of about so many bytes. That makes up for the time to compare all their columns.
-    private static let maxRowsPerDelete = 20
-    private static let maxBytesPerDelete = 32 << 10
 
     /// The output of a thread's statements, and the error if it could not be written while a statement was being created.
     private final class Destination {
@@ -50,7 +46,9 @@ struct SQLOutput: SharedOutput, ~Copyable {
     private static let eventStatementsBytes = 256 << 10
     /// The condition that finds the rows whose child rows are to be checked.
     private var parents = ByteSink(capacity: 4096)
-    private var rowEnds: [Int] = []
+    /// The end of each row's text in ``eventStatements``, and the length of the key that a ``RowBatch`` needs before it.
+    private var rowEnds: [(end: Int, keyByteCount: Int)] = []
+    private var batch = RowBatch()
     private let rows = BackwardRows()
     private var tables = UndoTableCache(comparesAll: false)
     /// The rows of the open transaction.
@@ -90,6 +88,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
     mutating func enter(_ format: FileFormat) {
         foreignKeys.isMariaDB = format.isMariaDB && guarded == nil
         tables.removeAll()
+        guarded?.removeAll()
     }
 
     static var takesTables: Bool { false }
@@ -106,6 +105,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
     /// Writes a comment for the person who reviews the script. The rows are read before their GTID, so it follows them.
     mutating func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) throws(CodecError) {
         guard rowCount > 0 else { return }
+        batch.flush(&session, in: &sink)
         var seconds = UInt64(header.timestamp)
         eventStatements.removeAll()
         if header.type == .mariaDBGTID {
@@ -140,6 +140,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
     }
 
     mutating func endTransaction() {
+        batch.flush(&session, in: &sink)
         session.commit(gtid: UnsafeRawBufferPointer(start: nil, count: 0), in: &sink)
         (rowCount, session.canRollBack) = (0, true)
     }
@@ -159,9 +160,15 @@ struct SQLOutput: SharedOutput, ~Copyable {
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
         session.begin(in: &sink)
-        let table = tables.table(plan)
-        let guarded = guarded?.table(table, for: plan.event)
+        let guarded = guarded?.table(plan)
+        let table = guarded?.table ?? tables.table(plan)
         var checks = guarded?.foreignKeyChecks(for: plan.event) ?? (foreignKeys.areMade(for: plan.event) ? .on : .off)
+        var childCheck = plan.event.action == .insert ? guarded?.childCheck : nil
+        // The query for child rows must not find those that the batch deletes.
+        if !batch.isContinued(by: plan.event.action, of: guarded) || checks != session.checks || childCheck != nil {
+            batch.flush(&session, in: &sink)
+        }
+        batch.beginEvent()
         if let guarded, guarded.hasKeyUpdates, plan.event.action.kind == .update, let keyUpdates = guarded.rule.keyUpdates {
             parents.removeAll()
             var rows = try RowReader(event, event: plan.event, plan: plan.plan)
@@ -176,13 +183,13 @@ struct SQLOutput: SharedOutput, ~Copyable {
         let newKey = givesNewKeys ? UndoTable.integerKey(of: table.map) : nil
         if table.zoned == nil { session.setTimeZoneToUTC(in: &sink) }
         session.setSQLMode(isStrict: guarded != nil, hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
-        var childCheck = plan.event.action == .insert ? guarded?.childCheck : nil
         if event.byteCount <= Self.maxJointlyCheckedBytes, let check = childCheck.take() {
             try checkChildren(check, of: event, plan, table)
         }
-        if session.canRollBack, table.zoned == nil, childCheck == nil {
-            if plan.event.action == .insert, let guarded, guarded.deletesSeveralRows { return try delete(event, plan, guarded) }
-            if event.byteCount <= Self.maxBufferedEventBytes, try undoBuffered(event, plan, table, guarded, newKey: newKey) { return }
+        if session.canRollBack, table.zoned == nil, childCheck == nil, event.byteCount <= Self.maxBufferedEventBytes,
+            try undoBuffered(event, plan, table, guarded, newKey: newKey)
+        {
+            return
         }
         try rows.forEach(of: event, plan) { row in undo(row, table, guarded, newKey: newKey, childCheck: childCheck) }
     }
@@ -195,29 +202,6 @@ struct SQLOutput: SharedOutput, ~Copyable {
         var rows = try RowReader(event, event: plan.event, plan: plan.plan)
         while try rows.next() { appendParent(rows, table) }
         session.checkChildren(check, of: parents.unsafeBytes, in: &sink)
-    }
-
-    /// Undoes the INSERTs of an event, several in each statement. See ``GuardedTable/deletesSeveralRows``.
-    private mutating func delete(_ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ guarded: GuardedTable) throws(CodecError) {
-        var (count, start) = (0, plan.event.rows.lowerBound)
-        var rows = try RowReader(event, event: plan.event, plan: plan.plan)
-        while try rows.next() {
-            let end = rows.afterRange.upperBound
-            count += 1
-            let isLast = end == plan.event.rows.upperBound || count == Self.maxRowsPerDelete || end - start >= Self.maxBytesPerDelete
-            if count == 1 {
-                sink.append(contentsOf: guarded.table.deleteHead)
-                if !isLast { sink.append("(") }
-            } else {
-                sink.append("\n  OR ")
-            }
-            guarded.writeCondition(ofInserted: rows, &writer, into: &sink)
-            guard isLast else { continue }
-            if count > 1 { sink.append(")") }
-            session.endWrite(isInsert: false, rowCount: count, in: &sink)
-            rowCount += UInt64(count)
-            (count, start) = (0, end)
-        }
     }
 
     /// Adds the condition that finds a row to those in ``parents``.
@@ -234,29 +218,39 @@ struct SQLOutput: SharedOutput, ~Copyable {
     ) throws(CodecError) -> Bool {
         eventStatements.removeAll()
         if !rowEnds.isEmpty { rowEnds.removeAll(keepingCapacity: true) }
+        let action = plan.event.action
+        let isBatched = if let guarded { RowBatch.takes(action, of: guarded) } else { false }
         var rows = try RowReader(event, event: plan.event, plan: plan.plan)
         while try rows.next() {
+            var keyByteCount = 0
             if let guarded {
                 if guarded.hasDelicateColumns, guarded.needsLenientMode(rows) { return false }
-                if guarded.findChanges(rows, &writer) { guarded.write(rows, newKey: newKey, &writer, into: &eventStatements) }
+                if isBatched {
+                    keyByteCount = RowBatch.write(rows, of: guarded, newKey: newKey, &writer, into: &eventStatements)
+                } else if guarded.findChanges(rows, &writer) {
+                    guarded.write(rows, newKey: newKey, &writer, into: &eventStatements)
+                }
             } else {
                 Self.write(rows, table, newKey: newKey, &writer, into: &eventStatements)
             }
-            rowEnds.append(eventStatements.count)
+            rowEnds.append((eventStatements.count, keyByteCount))
         }
         rowCount += UInt64(rowEnds.count)
-        let isInsert = plan.event.action == .delete
         for index in rowEnds.indices.reversed() {
-            let start = index == 0 ? 0 : rowEnds[index - 1]
-            guard start < rowEnds[index] else { continue }
-            sink.append(UnsafeRawBufferPointer(rebasing: eventStatements.unsafeBytes[start..<rowEnds[index]]).bytes)
-            session.endWrite(isInsert: isInsert, in: &sink)
+            let (start, (end, keyByteCount)) = (index == 0 ? 0 : rowEnds[index - 1].end, rowEnds[index])
+            let text = UnsafeRawBufferPointer(rebasing: eventStatements.unsafeBytes[start..<end])
+            if isBatched, let guarded {
+                batch.add(text, keyByteCount: keyByteCount, of: guarded, action, &session, in: &sink)
+            } else if !text.isEmpty {
+                sink.append(text)
+                session.endWrite(isInsert: action == .delete, in: &sink)
+            }
         }
         eventStatements.removeAll(keeping: Self.bufferBytes)
         return true
     }
 
-    /// Writes a row directly to the output, with the statements that it needs before and after it.
+    /// Adds a row to the batch, or writes it directly to the output with the statements that it needs before and after it.
     ///
     /// - Parameter childCheck: See ``GuardedTable/childCheck``; nil if the row needs no query of its own.
     private mutating func undo(_ row: borrowing RowReader, _ table: UndoTable, _ guarded: GuardedTable?, newKey: Int?, childCheck: [UInt8]?)
@@ -268,6 +262,15 @@ struct SQLOutput: SharedOutput, ~Copyable {
             guard Self.needsStatement(row, table) else { return }
         }
         let isLenient = guarded?.needsLenientMode(row) ?? false
+        if let guarded, RowBatch.takes(row.event.action, of: guarded), session.canRollBack, !isLenient, childCheck == nil,
+            row.beforeRange.count + row.afterRange.count <= RowBatch.maxBytes
+        {
+            session.setSQLMode(isStrict: true, hasPlainBackslashes: table.needsPlainBackslashes, in: &sink)
+            eventStatements.removeAll()
+            let keyByteCount = RowBatch.write(row, of: guarded, newKey: newKey, &writer, into: &eventStatements)
+            return batch.add(eventStatements.unsafeBytes, keyByteCount: keyByteCount, of: guarded, row.event.action, &session, in: &sink)
+        }
+        batch.flush(&session, in: &sink)
         if guarded != nil {
             // The values of these rows are checked only after the write.
             if !session.canRollBack, isLenient || table.zoned != nil { session.requireRollback(of: TableName(table.map), in: &sink) }

@@ -60,10 +60,8 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
     private var transactionTables: Set<TableName> = []
     /// Whether rows were read whose GTID event was not read yet. Events are read backwards, so the GTID event comes after the rows.
     private var isUnnamed = false
-    private var knownPlan: RowPlan?
-    private var knownAction: RowsEvent.Action?
-    /// The name that the table of ``knownPlan`` has today.
-    private var knownName = TableName(database: "", table: "")
+    /// The name that each table has today, and the kinds of its changes that the summary has.
+    private var tables = PlanCache<(name: TableName, actions: [RowsEvent.Action])>()
     private var digested: [UInt8] = []
 
     /// - Parameter areJoined: See ``UndoEngine/summary(_:joining:)``.
@@ -75,7 +73,7 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
     /// A run must stay the same run if a table is altered before it is continued.
     static var takesMigratedRows: Bool { false }
 
-    mutating func enter(_ format: FileFormat) { knownPlan = nil }
+    mutating func enter(_ format: FileFormat) { tables.removeAll() }
     mutating func beginStatement() { isNewStatement = true }
     mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func makeRoom() {}
@@ -108,25 +106,16 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
                 if !rows.before(before).isSame(as: rows.after(after)) { updated.append(column) }
             }
         }
-        if knownPlan !== plan.plan || knownAction != plan.event.action {
-            knownPlan = plan.plan
-            knownAction = plan.event.action
-            if !UndoTable.knowsNames(of: map) { summary.namelessTables.insert(TableName(map)) }
-            // The server has the table as it is today, so its present names are needed.
-            let (name, columns) = map.namesToday
-            knownName = name
-            summary.tables[name, default: []].formUnion(columns)
-            summary.statements[name, default: []].insert(plan.event.action.undoingStatement)
-        }
-        transactionTables.insert(knownName)
+        let tableName = record(plan.plan, plan.event.action)
+        transactionTables.insert(tableName)
         for column in updated {
             let name = map.today?.columns.first { $0.origin == column }?.name ?? map.columns[column].name
-            if let name { summary.updatedColumns[knownName, default: []].insert(name) }
+            if let name { summary.updatedColumns[tableName, default: []].insert(name) }
         }
         if plan.event.action == .delete, map.primaryKey.isEmpty {
-            var deleted = summary.keylessDeletions[knownName] ?? (transactions: 0, last: 0, rows: 0)
+            var deleted = summary.keylessDeletions[tableName] ?? (transactions: 0, last: 0, rows: 0)
             if deleted.last != summary.transactionCount { deleted.transactions += 1 }
-            summary.keylessDeletions[knownName] = (
+            summary.keylessDeletions[tableName] = (
                 deleted.transactions, summary.transactionCount, deleted.rows + summary.rowCount - earlierCount
             )
         }
@@ -139,6 +128,19 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
         digested.append(0)
         digested += sha256(event.extracting(EventHeader.byteCount..<plan.event.rows.upperBound))
         endPart()
+    }
+
+    /// Adds a table and a kind of change to the summary, and returns the table's name today.
+    private mutating func record(_ plan: RowPlan, _ action: RowsEvent.Action) -> TableName {
+        let known = tables.find(plan)
+        if let known, known.actions.contains(action) { return known.name }
+        if !UndoTable.knowsNames(of: plan.table) { summary.namelessTables.insert(TableName(plan.table)) }
+        // The server has the table as it is today, so its present names are needed.
+        let (name, columns) = plan.table.namesToday
+        summary.tables[name, default: []].formUnion(columns)
+        summary.statements[name, default: []].insert(action.undoingStatement)
+        tables.insert((name, (known?.actions ?? []) + [action]), for: plan)
+        return name
     }
 
     mutating func endStatement() {}

@@ -1,7 +1,7 @@
 import BinlogInput
 import Common
 
-/// A table that a TABLE_MAP event has named, and the planner's results for the last head of a row event.
+/// A table that a TABLE_MAP event has named, and the planner's results for the heads of its row events.
 final class MappedTable {
     let map: TableMapEvent
     let name: String
@@ -32,15 +32,12 @@ final class MappedTable {
     @exclusivity(unchecked) var isRefilled = false
     /// Whether some of its rows are deleted or get their old values.
     @exclusivity(unchecked) var isOverwritten: Bool = false
-    /// The type and the head of the last row event, up to its rows.
-    @exclusivity(unchecked) var lastType = EventType.unknown
-    @exclusivity(unchecked) var lastHead: [UInt8] = []
-    @exclusivity(unchecked) var lastObstacles: [Obstacle] = []
-    /// See ``RowsEvent/mayCascade(isMariaDB:)``.
-    @exclusivity(unchecked) var lastMayCascade = false
+    /// The heads of its last row events. Applications mix INSERTs, UPDATEs and DELETEs.
+    @exclusivity(unchecked) private var heads: [JudgedHead] = []
+    private static let maxHeads = 8
     /// A bit for each kind of change and each value of ``Referenced`` that ``Plan/references`` has got.
     @exclusivity(unchecked) var recordedReferences: UInt8 = 0
-    /// Warnings to report when an event with this head is undone.
+    /// Warnings to report when the next event is undone.
     @exclusivity(unchecked) var newWarnings: [String] = []
 
     init(
@@ -64,11 +61,41 @@ final class MappedTable {
     /// Whether a TABLE_MAP event without its header and checksum has the same bytes as that of this table.
     func has(body other: RawSpan) -> Bool { other.byteCount == body.count && other.begins(with: body) }
 
-    /// Whether a row event has the same head as the last one.
-    func hasLastHead(_ type: EventType, _ event: RawSpan) -> Bool {
-        type == lastType && event.extracting(droppingFirst: EventHeader.byteCount).begins(with: lastHead)
+    /// The head with which a row event begins; nil if it is not known by these bytes.
+    @inline(__always)
+    func head(of event: RawSpan, _ type: EventType) -> JudgedHead? {
+        let body = event.extracting(droppingFirst: EventHeader.byteCount)
+        for head in heads where head.type == type && body.begins(with: head.bytes) { return head }
+        return nil
+    }
+
+    /// The head that differs from that of an event only in what does not matter, such as the partition.
+    func head(like event: RowsEvent) -> JudgedHead? {
+        heads.first { $0.event.action == event.action && $0.event.flags == event.flags && $0.event.hasSameColumns(as: event) }
+    }
+
+    func add(_ head: JudgedHead) {
+        if heads.count == Self.maxHeads { heads.removeFirst() }
+        heads.append(head)
     }
 
     /// Whether a schema describes the table.
     var isDescribed: Bool { if case .same = match { true } else { false } }
+}
+
+/// The planner's results for the row events of a table that have the same head.
+final class JudgedHead {
+    let event: RowsEvent
+    let obstacles: [Obstacle]
+    /// See ``RowsEvent/mayCascade(isMariaDB:)``.
+    let mayCascade: Bool
+    /// The type of the last such event, and its body up to the rows.
+    @exclusivity(unchecked) var type = EventType.unknown
+    @exclusivity(unchecked) var bytes: [UInt8] = []
+
+    init(_ event: RowsEvent, obstacles: [Obstacle], mayCascade: Bool) {
+        self.event = event
+        self.obstacles = obstacles
+        self.mayCascade = mayCascade
+    }
 }

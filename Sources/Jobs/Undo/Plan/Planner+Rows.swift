@@ -67,22 +67,23 @@ extension Planner {
         guard table.isWanted, !transaction.isKept else {
             return noteKept(table, header, head, layout, at: offset, input, isSelected: isSelected)
         }
-        if !table.hasLastHead(header.type, head) {
+        let judged: JudgedHead
+        if let known = table.head(of: head, header.type) {
+            judged = known
+        } else {
             let event = try RowsEvent(
                 decodingHead: head, checksum: checksum, postHeaderLength: layout.tableIDByteCount(type) == 4 ? 6 : nil)
-            table.lastType = header.type
-            table.lastHead = head.extracting(EventHeader.byteCount..<event.rows.lowerBound).array
-            table.lastMayCascade = event.mayCascade(isMariaDB: isMariaDB)
-            check(event, table)
+            judged = table.head(like: event) ?? judge(event, table)
+            (judged.type, judged.bytes) = (header.type, head.extracting(EventHeader.byteCount..<event.rows.lowerBound).array)
         }
         guard isSelected, let action = RowsEvent.action(of: type) else {
             return noteKept(table, header, head, layout, at: offset, input, isSelected: false)
         }
         if selectsThreads { checkThread(of: header, at: offset, input) }
         undo(action, table, at: input.place.order(at: offset))
-        recordReference(table, header, action, at: input.place.order(at: offset))
-        if action == .delete, isMariaDB, table.lastMayCascade { tables.undoesDelete = true }
-        if action == .update, isMariaDB, table.lastMayCascade, writesBinlog { tables.undoesUpdate = true }
+        if judged.mayCascade { recordReference(table, header, action, at: input.place.order(at: offset)) }
+        if action == .delete, isMariaDB, judged.mayCascade { tables.undoesDelete = true }
+        if action == .update, isMariaDB, judged.mayCascade, writesBinlog { tables.undoesUpdate = true }
         if !table.newWarnings.isEmpty {
             for warning in table.newWarnings { verdict.warn(warning) }
             table.newWarnings.removeAll()
@@ -91,8 +92,7 @@ extension Planner {
         if options.givesNewKeys { checkOldKeys(table, header, at: offset, input) }
         if !needsNames, schema != nil, !options.mode.hasTarget { checkColumns(table, at: offset, input) }
         if table.hasGeneratedKey, !needsNames, !options.mode.comparesRows, !isMariaDB { checkGeneratedKey(table, at: offset, input) }
-        guard !table.lastObstacles.isEmpty else { return }
-        for obstacle in table.lastObstacles { block(at: offset, input, obstacle) }
+        for obstacle in judged.obstacles { block(at: offset, input, obstacle) }
     }
 
     /// Notes that rows of a table are undone.
@@ -259,16 +259,20 @@ extension Planner {
     // MARK: - Obstacles
 
     /// Finds what blocks events with the same head as this one.
-    private func check(_ event: RowsEvent, _ table: MappedTable) {
-        table.lastObstacles = [obstacleToConditions(event, table)].compactMap(\.self)
+    private func judge(_ event: RowsEvent, _ table: MappedTable) -> JudgedHead {
+        var obstacles = [obstacleToConditions(event, table)].compactMap(\.self)
         // With --where, the head matters only for matching rows.
-        guard options.rows.conditions.isEmpty else { return }
-        let found = Cascades(
-            table.map, table.foreignKeys, in: format.description.serverVersion, options.addedKeys, isIgnored: options.ignoresCascades
-        ).find(event)
-        let obstacle = Obstacle.find(event, table.map, isMariaDB: isMariaDB, isDescribed: table.isDescribed)
-        table.lastObstacles += found.obstacles + [obstacle].compactMap(\.self)
-        table.newWarnings += found.warnings
+        if options.rows.conditions.isEmpty {
+            let found = Cascades(
+                table.map, table.foreignKeys, in: format.description.serverVersion, options.addedKeys, isIgnored: options.ignoresCascades
+            ).find(event)
+            let obstacle = Obstacle.find(event, table.map, isMariaDB: isMariaDB, isDescribed: table.isDescribed)
+            obstacles += found.obstacles + [obstacle].compactMap(\.self)
+            table.newWarnings += found.warnings
+        }
+        let head = JudgedHead(event, obstacles: obstacles, mayCascade: event.mayCascade(isMariaDB: isMariaDB))
+        table.add(head)
+        return head
     }
 
     /// Why it is not known which rows `--where` selects.

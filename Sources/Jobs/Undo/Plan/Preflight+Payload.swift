@@ -8,30 +8,37 @@ extension Preflight {
     private static let pieceBytes = 1 << 20
 
     /// Judges the events in a compressed transaction, which is read again piece by piece.
-    mutating func takePayload(_ header: EventHeader, at offset: UInt64, _ input: PlannedInput) throws(ToolError) {
-        var piece = ByteSink(capacity: Self.pieceBytes)
-        try input.file.read(offset, min(Int(header.eventLength), EventReader.headBytes), into: &piece)
+    ///
+    /// - Parameter head: The first bytes of the event, if the caller still has them. A small transaction then needs no read.
+    mutating func takePayload(_ header: EventHeader, head: [UInt8]? = nil, at offset: UInt64, _ input: PlannedInput) throws(ToolError) {
+        var piece = ByteSink(capacity: min(Int(header.eventLength), Self.pieceBytes))
+        if let head {
+            piece.append(contentsOf: head)
+        } else {
+            try input.file.read(offset, min(Int(header.eventLength), EventReader.headBytes), into: &piece)
+        }
+        var unused: Range<Int>
         var reader: TransactionPayloadReader
-        var place = offset
+        var place = offset + UInt64(piece.count)
         let end: UInt64
         do throws(CodecError) {
             let payload = try TransactionPayloadEvent(decoding: piece.bytes, checksum: planner.format.checksum)
-            place += UInt64(payload.payloadOffset)
-            end = place + payload.payloadSize
+            end = offset + UInt64(payload.payloadOffset) + payload.payloadSize
+            unused = min(payload.payloadOffset, piece.count)..<piece.count
             reader = try TransactionPayloadReader(payload)
         } catch { return try refuse(error, at: offset, input) }
-        var isAtEnd = false
-        while !isAtEnd {
-            let count = Int(min(end - place, UInt64(Self.pieceBytes)))
-            piece.removeAll()
-            try input.file.read(place, count, into: &piece)
-            place += UInt64(count)
-            var bytes = ByteReader(piece.bytes)
+        while true {
+            var bytes = ByteReader(piece.bytes.extracting(unused))
             do throws(CodecError) {
-                isAtEnd = try takeEvents(&reader, &bytes, at: offset, planner.layout, input)
-                guard isAtEnd || count > 0 else { throw CodecError(.truncated, at: 0, "the transaction payload is truncated") }
-                if isAtEnd { try endXA(at: offset + UInt64(header.eventLength), input) }
+                if try takeEvents(&reader, &bytes, at: offset, planner.layout, input) {
+                    return try endXA(at: offset + UInt64(header.eventLength), input)
+                }
+                guard place < end else { throw CodecError(.truncated, at: 0, "the transaction payload is truncated") }
             } catch { return try refuse(error, at: offset, input) }
+            unused = 0..<Int(min(end - place, UInt64(Self.pieceBytes)))
+            piece.removeAll()
+            try input.file.read(place, unused.count, into: &piece)
+            place += UInt64(unused.count)
         }
     }
 

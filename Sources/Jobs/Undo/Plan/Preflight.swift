@@ -181,13 +181,13 @@ struct Preflight: ~Copyable {
                 throw damage
             }
             let offset = walk.reader.offset
-            try walk.reader.finish(verifying: true)
             // A rewind also needs the XA PREPARE of a transaction that is kept.
-            if header.type == .transactionPayload, !isLeftOut,
-                !planner.transaction.isKept || !planner.undone.isEmpty || options.mode.isRewind
-            {
-                try takePayload(header, at: offset, input)
-            }
+            let takesPayload =
+                header.type == .transactionPayload && !isLeftOut
+                && (!planner.transaction.isKept || !planner.undone.isEmpty || options.mode.isRewind)
+            let head = takesPayload ? walk.reader.head.array : nil
+            try walk.reader.finish(verifying: true)
+            if takesPayload { try takePayload(header, head: head, at: offset, input) }
             if xa.committed != nil { try checkCommittedXA(input) }
             if split != nil, !walk.isInTransaction { endSplit() }
             if walk.isAtEntryEnd { walk.noteEntryEnd() }

@@ -89,10 +89,10 @@ extension Planner {
         block(at: offset, input, Obstacle(reason: reason, needsSchema: true, table: TableName(table.map)))
     }
 
-    /// Adds a row event that is undone to ``Plan/references``.
+    /// Adds a row event that is undone and may have cascaded to ``Plan/references``.
     mutating func recordReference(_ table: MappedTable, _ header: EventHeader, _ action: RowsEvent.Action, at order: UInt64) {
         let referenced = referenced(table, header)
-        guard referenced != .no, table.lastMayCascade else { return }
+        guard referenced != .no else { return }
         // This runs for each event, so the dictionary is used only for the first one of a kind.
         let bit: UInt8 = 1 << ((action == .insert ? 0 : action == .delete ? 2 : 4) + referenced.rawValue)
         guard table.recordedReferences & bit == 0 else { return }

@@ -17,7 +17,7 @@ final class RowExamination {
         var usesDefaults: Bool
     }
 
-    let plan: RowPlan
+    private let plan: RowPlan
     /// The table's name today, in lower case; nil without ``Rules/hasRowEvents``.
     private let nameForRowEvents: TableName?
     /// See ``Plan/filledBySQL``.
@@ -25,13 +25,15 @@ final class RowExamination {
     private let isMariaDB: Bool
     private let isDescribed: Bool
     private let cascades: Cascades
-    /// Nil if the output is not SQL.
-    private let sql: UndoTable?
+    /// The table as the schema describes it.
+    private let map: TableMapEvent
     private let jsonColumns: Set<Int>
     /// Columns that may hold the end of a row version, if no schema says whether the table is system-versioned.
     private let endColumns: [Int]
-    /// The head of the last event without an obstacle, and whether its rows may have one. All events of a plan have the same columns.
-    @exclusivity(unchecked) private var last: (action: RowsEvent.Action, flags: RowsEvent.Flags, needsRows: Bool)?
+    /// Nil until rows with ``jsonColumns`` are examined.
+    private var sql: UndoTable?
+    /// The heads of events without an obstacle, and whether their rows may have one. All events of a plan have the same columns.
+    @exclusivity(unchecked) private var passed: [(action: RowsEvent.Action, flags: RowsEvent.Flags, needsRows: Bool)] = []
 
     /// - Parameter order: The place in the log of the TABLE_MAP event.
     init(_ plan: RowPlan, at order: UInt64, serverVersion: String, _ rules: Rules) {
@@ -42,7 +44,7 @@ final class RowExamination {
         isDescribed = if case .same = schema?.match(&map, at: order) { true } else { false }
         let keys = schema?.foreignKeys(to: map, at: order).keys ?? []
         cascades = Cascades(map, keys, in: serverVersion, rules.addedKeys, isIgnored: rules.ignoresCascades)
-        sql = isForSQL ? UndoTable(map) : nil
+        self.map = map
         // SQL never writes a generated column, and MySQL 5.7 logs bytes that are not JSON for a virtual one.
         jsonColumns = isForSQL ? Set(map.columns.indices.filter { map.columns[$0].type == .json && !map.columns[$0].isGenerated }) : []
         endColumns = isForSQL && isMariaDB && !isDescribed ? VersionedTable.endColumns(of: map) : []
@@ -60,9 +62,9 @@ final class RowExamination {
     }
 
     /// Reports the obstacles to undoing an event. Returns whether it can be reversed.
-    func examine(_ bytes: RawSpan, _ event: RowsEvent, _ findings: Findings) throws(CodecError) -> Bool {
-        if let last, last.action == event.action, last.flags == event.flags {
-            if last.needsRows { try examineRows(bytes, event, cascades.hiddenUpdates(of: event), findings) }
+    func examine(_ bytes: RawSpan, _ event: RowsEvent, _ findings: Findings, _ maker: inout UndoTableMaker) throws(CodecError) -> Bool {
+        for head in passed where head.action == event.action && head.flags == event.flags {
+            if head.needsRows { try examineRows(bytes, event, cascades.hiddenUpdates(of: event), findings) }
             return true
         }
         if let obstacle = Obstacle.find(event, plan.table, isMariaDB: isMariaDB, isDescribed: isDescribed) {
@@ -77,7 +79,8 @@ final class RowExamination {
         for risk in cascades.risksToKeptRows(of: event) { findings.note(riskToKeptRows: risk) }
         let keys = cascades.hiddenUpdates(of: event)
         let needsRows = !keys.isEmpty || !jsonColumns.isEmpty || !endColumns.isEmpty
-        if found.obstacles.isEmpty { last = (event.action, event.flags, needsRows) }
+        if found.obstacles.isEmpty { passed.append((event.action, event.flags, needsRows)) }
+        if sql == nil, !jsonColumns.isEmpty { sql = maker.table(map, for: event) }
         if needsRows { try examineRows(bytes, event, keys, findings) }
         return true
     }

@@ -66,10 +66,12 @@ struct ScriptSurvey {
     var restoredRows: [TableName: [String]] = [:]
     /// Whether a table had no column names when it was surveyed.
     var lacksNames = false
+    var updatedRowCount: UInt64 = 0
 
     mutating func formUnion(_ other: ScriptSurvey) {
         for (name, table) in other.tables { tables[name, default: Table()].formUnion(table) }
         lacksNames = lacksNames || other.lacksNames
+        updatedRowCount += other.updatedRowCount
     }
 }
 

@@ -49,6 +49,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private var isMariaDB = false
     private var decoder: RowDecoder
     private let expander = Expander()
+    private let payload: ExpandedPayload
 
     /// The bytes of the current block. They are in a class so that they can be borrowed while the walk changes.
     private final class Buffers {
@@ -96,11 +97,11 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private var isStatementBegun = false
     /// The tables of the statement that were passed on.
     private var statementTables = TableIDs()
-    /// The table of the last TABLE_MAP. Small transactions often map the same one.
-    private var lastTable = JudgedTable()
+    /// The tables that the decoder knows, if the output takes tables.
+    private var judgedTables = TableCache<JudgedTable>(maxCount: RowDecoder.maxTables, maxWeight: RowDecoder.maxColumns)
 
     private struct JudgedTable {
-        var id: UInt64?
+        var id: UInt64
         /// Whether its changes are undone.
         var isWanted = false
         var migration: TableMigration?
@@ -111,10 +112,14 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private var isLastPlanWanted = false
     /// The condition of `--where` for the rows of the last plan.
     private var condition: TableCondition?
-    /// The conditions for all plans of the file, because it takes time to create them. The plans are kept as well. Otherwise a new plan
-    /// could get the address of an old one, and its condition.
-    private var conditions: [ObjectIdentifier: (plan: RowPlan, rows: WantedRows)] = [:]
-    private static var maxConditions: Int { 1024 }
+    private var judgedPlans = PlanCache<JudgedPlan>()
+
+    private struct JudgedPlan {
+        var isWanted: Bool
+        var condition: TableCondition?
+        var migration: TableMigration?
+    }
+
     /// The place of the current event, or of the compressed event that holds it.
     private var order: UInt64 = 0
 
@@ -126,6 +131,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         hasConditions = !options.filter.conditions.isEmpty
         renames = !options.rewrite.isEmpty
         definitions = Definitions(options)
+        payload = ExpandedPayload(maxMemory: options.maxMemory, temporaryFolder: options.temporaryFolder, blockBytes: options.blockBytes)
         migrations = TableMigrations(for: options.target, knowsZone: options.hasWriterZone)
         let format = FormatDescriptionEvent(serverVersion: "", postHeaderLengths: [], checksum: nil)
         decoder = RowDecoder(format: format, namesLabels: true)
@@ -167,7 +173,8 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         layout = next.layout
         isMariaDB = next.isMariaDB
         lastPlan = nil
-        conditions.removeAll()
+        judgedTables.removeAll()
+        judgedPlans.removeAll()
         migrations.enter(next)
         try output.enter(next)
     }
@@ -313,18 +320,21 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private mutating func addNamedTable(_ event: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) {
         let known = try decoder.knownTable(event, checksum: checksum)
         if known != nil, !Output.takesTables { return }
-        if known == nil || known != lastTable.id { lastTable = try decodeTable(event, checksum) }
-        guard lastTable.isWanted, let id = lastTable.id, statementTables.insert(id) else { return }
-        guard let migration = lastTable.migration else { return output.addTable(event, id: id, checksum: checksum) }
+        let table = if let known, let judged = judgedTables.find(known) { judged } else { try decodeTable(event, checksum) }
+        guard table.isWanted, statementTables.insert(table.id) else { return }
+        guard let migration = table.migration else { return output.addTable(event, id: table.id, checksum: checksum) }
         let today = migration.tableMapEvent(try EventHeader(decoding: event), tableIDByteCount: layout.tableIDByteCount(.tableMap))
         output.addTable(today.span.bytes, id: migration.map.tableID, checksum: .none)
     }
 
     private mutating func decodeTable(_ event: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) -> JudgedTable {
         let map = try decoder.addTable(event, checksum: checksum) { [definitions, order] in definitions.complete(&$0, at: order) }
-        guard isWanted(map) else { return JudgedTable(id: map.tableID) }
-        let migrates = Output.takesTables && Output.takesMigratedRows && map.fate != nil
-        return JudgedTable(id: map.tableID, isWanted: true, migration: migrates ? migrations.migration(of: map) : nil)
+        var table = JudgedTable(id: map.tableID)
+        guard Output.takesTables else { return table }
+        table.isWanted = isWanted(map)
+        if table.isWanted, Output.takesMigratedRows, map.fate != nil { table.migration = migrations.migration(of: map) }
+        judgedTables.insert(table, for: map.tableID, weight: map.columns.count)
+        return table
     }
 
     // MARK: - Rows
@@ -407,27 +417,26 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private static func damage(_ error: CodecError) -> ToolError { ToolError(.damaged, file: "", error.reason) }
 
     private mutating func isWanted(_ head: RowsHead) -> Bool {
-        if lastPlan !== head.plan { judge(head.plan) }
+        if lastPlan !== head.plan { move(to: head.plan) }
         return isLastPlanWanted && (!selectsKinds || filter.wants(ChangeKind(head.event.action)))
     }
 
-    private mutating func judge(_ plan: RowPlan) {
-        let isWanted = isWanted(plan.table)
-        condition = isWanted && hasConditions ? condition(of: plan) : nil
-        migration = isWanted && Output.takesMigratedRows ? migrations.migration(of: plan.table) : nil
+    private mutating func move(to plan: RowPlan) {
+        let judged = judgedPlans.find(plan) ?? judge(plan)
+        (lastPlan, isLastPlanWanted, condition, migration) = (plan, judged.isWanted, judged.condition, judged.migration)
         output.note(migration: migration)
-        lastPlan = plan
-        isLastPlanWanted = isWanted && (condition != nil || !hasConditions)
     }
 
-    private mutating func condition(of plan: RowPlan) -> TableCondition? {
-        if conditions[ObjectIdentifier(plan)] == nil {
-            if conditions.count >= Self.maxConditions { conditions.removeAll() }
+    private mutating func judge(_ plan: RowPlan) -> JudgedPlan {
+        var judged = JudgedPlan(isWanted: isWanted(plan.table))
+        if judged.isWanted, Output.takesMigratedRows { judged.migration = migrations.migration(of: plan.table) }
+        if judged.isWanted, hasConditions {
             // A column that cannot be compared was refused when the table was first read.
-            conditions[ObjectIdentifier(plan)] = (plan, (try? filter.rows(of: plan.table)) ?? .nothing)
+            if case .matching(let condition)? = try? filter.rows(of: plan.table) { judged.condition = condition }
+            judged.isWanted = judged.condition != nil
         }
-        guard case .matching(let condition)? = conditions[ObjectIdentifier(plan)]?.rows else { return nil }
-        return condition
+        judgedPlans.insert(judged, for: plan)
+        return judged
     }
 
     private func isWanted(_ table: TableMapEvent) -> Bool {
@@ -440,20 +449,15 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
 
     private mutating func undoPayload(_ event: RawSpan, _ checksum: ChecksumAlgorithm, at offset: Int) throws(ToolError) {
         do throws(ToolError) {
-            let payload = try ExpandedPayload(
-                event, checksum: checksum, layout: layout, maxMemory: options.maxMemory, temporaryFolder: options.temporaryFolder,
-                blockBytes: options.blockBytes)
-            var bytes = ByteSink(capacity: Self.keptBytes)
-            var tables = ByteSink(capacity: 1 << 10)
+            let payload = payload
+            defer { payload.removeAll() }
+            let blocks = try payload.expand(event, checksum: checksum, layout: layout)
             output.endTransaction()
             try output.makeRoom()
             isStatementBegun = false
-            for block in payload.list.blocks.reversed() {
-                tables.removeAll()
-                for table in block.tables { try payload.read(table.offset, table.length, into: &tables) }
-                bytes.removeAll(keeping: Self.keptBytes)
-                try payload.read(block.offset, block.length, into: &bytes)
-                try undo(bytes.bytes, block, of: nil, tables: tables.bytes, checksum: .none)
+            for block in blocks.reversed() {
+                let (events, tables) = try payload.read(block)
+                try undo(events.bytes, block, of: nil, tables: tables.bytes, checksum: .none)
             }
         } catch {
             guard error.file.isEmpty else { throw error }

@@ -1,26 +1,44 @@
 import BinlogInput
 import Common
 
-/// The decompressed events of a transaction: in memory, or in a temporary file if they are too large.
-struct ExpandedPayload: ~Copyable {
-    private(set) var list: BlockList
-    /// The bytes that are not in the file.
-    private var bytes = ByteSink(capacity: keptBytes)
+/// The decompressed events of a transaction: in memory, or in a temporary file if they are too large. Its memory is kept for the next
+/// transaction.
+final class ExpandedPayload {
     private static let keptBytes = 1 << 20
-    private var file: SeekableFile?
+
+    private let maxMemory: Int
+    private let temporaryFolder: String
+    private let blockBytes: Int
+    /// The bytes that are not in the file, or the block that was read from it.
+    @exclusivity(unchecked) private var bytes = ByteSink(capacity: 1 << 10)
+    /// The ``Block/tables`` of the block that was read.
+    @exclusivity(unchecked) private var tables = ByteSink(capacity: 1 << 10)
+    @exclusivity(unchecked) private var file: SeekableFile?
     /// The number of bytes in the file.
-    private var spilledCount: UInt64 = 0
+    @exclusivity(unchecked) private var spilledCount: UInt64 = 0
 
     /// - Parameters:
-    ///   - event: A whole TRANSACTION_PAYLOAD event.
     ///   - maxMemory: The limit for events in memory.
     ///   - temporaryFolder: The folder for a file with the rest.
+    init(maxMemory: Int, temporaryFolder: String, blockBytes: Int) {
+        self.maxMemory = maxMemory
+        self.temporaryFolder = temporaryFolder
+        self.blockBytes = blockBytes
+    }
+
+    /// Forgets the transaction.
+    func removeAll() {
+        bytes.removeAll(keeping: Self.keptBytes)
+        file = nil
+        spilledCount = 0
+    }
+
+    /// Decompresses a whole TRANSACTION_PAYLOAD event, and returns its blocks.
+    ///
+    /// - Precondition: It holds no other transaction.
     /// - Throws: `damaged` without a place if bytes cannot be decompressed.
-    init(
-        _ event: RawSpan, checksum: ChecksumAlgorithm, layout: EventLayout, maxMemory: Int, temporaryFolder: String,
-        blockBytes: Int
-    ) throws(ToolError) {
-        list = BlockList(blockBytes: blockBytes)
+    func expand(_ event: RawSpan, checksum: ChecksumAlgorithm, layout: EventLayout) throws(ToolError) -> [Block] {
+        var list = BlockList(blockBytes: blockBytes)
         var reader: TransactionPayloadReader
         var input: ByteReader
         do throws(CodecError) {
@@ -39,13 +57,12 @@ struct ExpandedPayload: ~Copyable {
             try file?.append(reader.event)
             spilledCount += UInt64(reader.event.byteCount)
         }
-        guard file != nil else { return }
-        try spill()
-        bytes.removeAll(keeping: 0)
+        if file != nil { try spill() }
+        return list.blocks
     }
 
     /// Moves the bytes in memory to the file.
-    private mutating func spill() throws(ToolError) {
+    private func spill() throws(ToolError) {
         try file?.append(bytes.bytes)
         spilledCount += UInt64(bytes.count)
         bytes.removeAll(keeping: Self.keptBytes)
@@ -65,9 +82,20 @@ struct ExpandedPayload: ~Copyable {
 
     private static func damage(_ error: CodecError) -> ToolError { ToolError(.damaged, file: "", error.reason) }
 
-    /// Appends the bytes from `offset` on to `sink`.
-    func read(_ offset: UInt64, _ count: Int, into sink: inout ByteSink) throws(ToolError) {
-        if file == nil { return sink.append(bytes.bytes.extracting(Int(offset)..<Int(offset) + count)) }
-        try file?.read(offset, count, into: &sink)
+    /// The events of a block and its ``Block/tables``. They are valid until the next call.
+    func read(_ block: Block) throws(ToolError) -> (events: UnsafeRawBufferPointer, tables: UnsafeRawBufferPointer) {
+        tables.removeAll()
+        guard file != nil else {
+            for table in block.tables { tables.append(inMemory(table.offset, table.length).bytes) }
+            return (inMemory(block.offset, block.length), tables.unsafeBytes)
+        }
+        for table in block.tables { try file?.read(table.offset, table.length, into: &tables) }
+        bytes.removeAll(keeping: Self.keptBytes)
+        try file?.read(block.offset, block.length, into: &bytes)
+        return (bytes.unsafeBytes, tables.unsafeBytes)
+    }
+
+    private func inMemory(_ offset: UInt64, _ count: Int) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: bytes.unsafeBytes[Int(offset)..<Int(offset) + count])
     }
 }

@@ -42,9 +42,11 @@ struct ScriptGuards: Sendable {
     static func literal(_ text: String) -> String {
         var sink = ByteSink(capacity: 256)
         Array(text.utf8).withUnsafeBytes { sink.append(sqlText: $0) }
+        let introducer = "_utf8mb4".utf8.count
+        guard sink.unsafeBytes[introducer] == UInt8(ascii: "'") else { return sink.string }
+        let sql = String(decoding: UnsafeRawBufferPointer(rebasing: sink.unsafeBytes[introducer...]), as: UTF8.self)
         // Inside a version comment, a server that skips the comment would take these characters for its end.
-        let sql = sink.string.replacing("*/", with: "*' '/").replacing("/*", with: "/' '*")
-        return sql.hasPrefix("_utf8mb4'") ? String(sql.dropFirst("_utf8mb4".count)) : sql
+        return text.utf8.contains(UInt8(ascii: "*")) ? sql.replacing("*/", with: "*' '/").replacing("/*", with: "/' '*") : sql
     }
 
     /// The values for `IN (…)`. No name is empty.

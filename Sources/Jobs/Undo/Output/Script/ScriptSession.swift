@@ -7,7 +7,7 @@ struct ScriptSession {
     private let isGuarded: Bool
     private var chain = StatementChain()
     private var isInTransaction = false
-    private var checks: ForeignKeyGuards.Checks
+    private(set) var checks: ForeignKeyGuards.Checks
     private var isStrict: Bool
     /// Whether the SQL mode has NO_BACKSLASH_ESCAPES: a backslash in quotes is an ordinary character.
     private var hasPlainBackslashes = false
@@ -58,6 +58,16 @@ struct ScriptSession {
     @inline(__always)
     mutating func endWrite(isInsert: Bool, rowCount: Int = 1, in sink: inout ByteSink) {
         if isGuarded { chain.endWrite(isInsert: isInsert, rowCount: rowCount, in: &sink) }
+    }
+
+    /// See ``StatementChain/endDelete(rowCount:in:appendOrder:)``.
+    mutating func endDelete(rowCount: Int, in sink: inout ByteSink, appendOrder: (inout ByteSink) -> Void) {
+        chain.endDelete(rowCount: rowCount, in: &sink, appendOrder: appendOrder)
+    }
+
+    /// See ``StatementChain/writePrepared(rowCount:in:appendText:)``.
+    mutating func writePrepared(rowCount: Int, in sink: inout ByteSink, appendText: (inout ByteSink) -> Void) {
+        chain.writePrepared(rowCount: rowCount, in: &sink, appendText: appendText)
     }
 
     /// See ``StatementChain/beginCheck(in:)``.

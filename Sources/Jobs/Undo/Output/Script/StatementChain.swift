@@ -85,6 +85,33 @@ struct StatementChain {
         (last, writtenCount) = (.write, rowCount)
     }
 
+    /// Ends a DELETE of several rows.
+    ///
+    /// - Parameter appendOrder: Appends the expression by which the rows are sorted.
+    mutating func endDelete(rowCount: Int, in sink: inout ByteSink, appendOrder: (inout ByteSink) -> Void) {
+        sink.append(" AND ")
+        appendCondition(to: &sink)
+        sink.append(" ORDER BY ")
+        appendOrder(&sink)
+        sink.append(";\n")
+        (last, writtenCount) = (.write, rowCount)
+    }
+
+    /// Appends a write that cannot have a condition of its own. The server prepares an empty statement instead if the chain is broken.
+    ///
+    /// - Parameter appendText: Appends the statement, as the content of a string in double quotes.
+    mutating func writePrepared(rowCount: Int, in sink: inout ByteSink, appendText: (inout ByteSink) -> Void) {
+        sink.append("SET @kingbus_rows=IF(")
+        appendCondition(to: &sink)
+        sink.append(",\"")
+        appendText(&sink)
+        sink.append("\",'DO 0');\nPREPARE kingbus_rows FROM @kingbus_rows;\nEXECUTE kingbus_rows;\n")
+        (last, writtenCount) = (.write, rowCount)
+        // Otherwise these rows would be written again if the server refused the string of the next write.
+        beginSetting(in: &sink)
+        sink.append("@kingbus_rows=NULL;\n")
+    }
+
     /// Begins a SET whose assignments cannot fail. The caller appends them.
     mutating func beginSetting(in sink: inout ByteSink) {
         sink.append("SET ")

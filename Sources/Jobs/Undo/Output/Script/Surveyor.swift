@@ -12,30 +12,24 @@ struct Surveyor {
     }
 
     private final class Seen {
-        /// It is kept so that no other plan gets its address.
-        let plan: RowPlan
         let name: TableName
         let hasReferencedFlag: Bool
         @exclusivity(unchecked) var heads: [Head] = []
         @exclusivity(unchecked) var values: ValueSurvey
 
         init(_ plan: RowPlan) {
-            self.plan = plan
             name = TableName(plan.table)
             hasReferencedFlag = plan.table.hasReferencedFlag
             values = ValueSurvey(plan.table)
         }
     }
 
-    private static let maxPlans = 1024
-
     /// False inside a transaction of tables that cannot roll back.
     private var canRollBack: Bool = true
     /// The table of the first row in such a transaction.
     private var firstTable: TableName?
     private var survey = ScriptSurvey()
-    private var seen: [ObjectIdentifier: Seen] = [:]
-    private var last: Seen?
+    private var seen: PlanCache<Seen> = PlanCache()
     /// The server whose TABLE_MAP events show which tables are referenced; nil if none does.
     private var flaggingServerID: UInt32?
     /// The tables with the flag for referenced tables that the open statement has changed.
@@ -68,7 +62,7 @@ struct Surveyor {
 
     /// - Returns: Whether all rows were read.
     mutating func record(_ bytes: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) -> Bool {
-        let table = find(plan.plan)
+        let table = seen.value(for: plan.plan) { Seen(plan.plan) }
         let head = Head(
             action: plan.event.action.kind, flags: plan.event.flags,
             mayBeParent: table.hasReferencedFlag || header.serverID != flaggingServerID, canRollBack: canRollBack)
@@ -79,7 +73,7 @@ struct Surveyor {
         if table.hasReferencedFlag, !flagged.contains(where: { $0 === table }) { flagged.append(table) }
         if !canRollBack { try countRows(bytes, plan, of: table.name) }
         guard table.values.needsRows(of: head.action) else { return false }
-        if try table.values.record(bytes, plan) {
+        if try table.values.record(bytes, plan, updatedRowCount: &survey.updatedRowCount) {
             survey.tables[table.name, default: ScriptSurvey.Table()].formUnion(table.values.findings(in: plan.plan.table))
         }
         return true
@@ -96,14 +90,6 @@ struct Surveyor {
             for table in [first, name] { survey.tables[table, default: ScriptSurvey.Table()].needsRollback = true }
             return
         }
-    }
-
-    private mutating func find(_ plan: RowPlan) -> Seen {
-        if let last, last.plan === plan { return last }
-        if seen.count >= Self.maxPlans { seen.removeAll() }
-        let found = seen[ObjectIdentifier(plan)] ?? Seen(plan)
-        (seen[ObjectIdentifier(plan)], last) = (found, found)
-        return found
     }
 
     private mutating func record(_ event: RowsEvent, _ head: Head, of map: TableMapEvent) {

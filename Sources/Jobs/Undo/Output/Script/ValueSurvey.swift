@@ -39,7 +39,9 @@ struct ValueSurvey {
     /// Reads all rows of an event. All events must have the same plan.
     ///
     /// - Returns: Whether the ``findings(in:)`` have changed.
-    mutating func record(_ bytes: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) -> Bool {
+    mutating func record(_ bytes: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), updatedRowCount: inout UInt64) throws(CodecError)
+        -> Bool
+    {
         let isUpdate = plan.event.hasAfter
         if isUpdate, hasSameColumns == nil { hasSameColumns = plan.event.beforeColumns == plan.event.afterColumns }
         let hasEqualImages = plan.event.action == .update && hasSameColumns == true
@@ -47,6 +49,7 @@ struct ValueSurvey {
         var hasNews = false
         var rows = try RowReader(bytes, event: plan.event, plan: plan.plan)
         while try rows.next() {
+            if isUpdate { updatedRowCount += 1 }
             if isUpdate, !(hasEqualImages && changesOnlyKnownColumns(rows, at: start)), recordChanges(rows, hasEqualImages) {
                 hasNews = true
             }
