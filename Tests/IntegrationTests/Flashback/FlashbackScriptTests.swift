@@ -20,6 +20,16 @@ extension IntegrationTests {
             try await bench.checksForeignKeys()
             try await bench.survivesClients()
         }
+
+        @Test("statements for many rows have the same guards", arguments: isLongRun ? TestedServer.allCases : [.mysql(.newest)])
+        func batches(on tested: TestedServer) async throws {
+            try await tested.require()
+            let server = try await tested.start(options: tested.isMySQL57 ? [] : ["--binlog-row-metadata=FULL"])
+            let bench = ScriptBench(server: server, folder: try TemporaryFolder("batches"))
+            try await server.run(ScriptBench.accounts)
+            try await bench.guardsBatches()
+            try await bench.keepsValuesAndOrderInBatches()
+        }
     }
 }
 
@@ -125,6 +135,82 @@ private struct ScriptBench {
             SET sql_mode=''; DELETE FROM t WHERE id=1; UPDATE t SET f=0.3, g=999999.99, e='z', j=JSON_OBJECT('b', _binary'x'), b='x', c='ü';
             INSERT INTO t SELECT 3, f, g, e, j, b, d, c FROM t
             """)
+    }
+
+    /// An INSERT into `t` with a row for each number.
+    private static func insert(_ ids: some Sequence<Int>, _ values: (Int) -> String) -> String {
+        "INSERT INTO t VALUES " + ids.map { "(\($0), \(values($0)))" }.joined(separator: ", ")
+    }
+
+    private func expectInScript(_ text: String, atLeast count: Int, place: SourceLocation = #_sourceLocation) throws {
+        #expect(try String(contentsOfFile: script, encoding: .utf8).ranges(of: text).count >= count, sourceLocation: place)
+    }
+
+    func guardsBatches() async throws {
+        let (table, conflict) = ("CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(100))", "a row was changed or is missing")
+        let fill = Self.insert(1...800) { _ in "REPEAT('a', 100)" }
+        let full = "\(table); \(fill)"
+        try await undo(full, "DELETE FROM t")
+        try expectInScript("EXECUTE kingbus_rows", atLeast: 2)
+        for id in [1, 800] { try await undo(full, "DELETE FROM t", later: "INSERT INTO t VALUES (\(id), '')", stop: "Duplicate entry") }
+        // After a conflict, the INSERT would fail at the row that was not deleted.
+        try await undo(
+            full, "BEGIN; DELETE FROM t; INSERT INTO t VALUES (800, 'new'); COMMIT", later: "UPDATE t SET s='later'", stop: conflict)
+        try await undo(full, "DELETE FROM t WHERE id<30; UPDATE t SET s='new' WHERE id=30", later: "DELETE FROM t", stop: conflict)
+        // No rollback would remove the rows of this INSERT.
+        try await undo(full, "DELETE FROM t", later: "ALTER TABLE t ENGINE=MyISAM", stop: "cannot roll back")
+        try await undo(full, "DELETE FROM t", later: "ALTER TABLE t ADD n INT NOT NULL", stop: "have a default value")
+
+        try await undo(table, fill)
+        try expectInScript("ORDER BY FIELD", atLeast: 4)
+        for later in ["UPDATE t SET s=UPPER(s) WHERE id=1", "UPDATE t SET s=NULL WHERE id=400", "DELETE FROM t WHERE id=800"] {
+            try await undo(table, fill, later: later, stop: conflict)
+        }
+
+        // A client that reconnects continues in a session that commits each statement.
+        _ = try await prepare(full, "DELETE FROM t", [])
+        let text = try String(contentsOfFile: script, encoding: .utf8)
+        let batch = try #require(text.firstRange(of: "SET @kingbus_rows=")).lowerBound
+        _ = try await server.output(of: folder.write(String(text[batch...]), to: "rest.sql"), options: ["--force"])
+        #expect(try await rows() == "")
+        // The server refuses the second string. Without a key, nothing else would reject the rows of the first one.
+        let keyless = "CREATE TABLE t (id INT, s VARCHAR(3000)); " + Self.insert(11...52) { _ in "REPEAT('a', 3000)" }
+        _ = try await prepare(keyless, "DELETE FROM t", [])
+        var refused = try String(contentsOfFile: script, encoding: .utf8)
+        try expectInScript("ROW_COUNT()=21,", atLeast: 2)
+        refused.replaceSubrange(try #require(refused.ranges(of: "SET @kingbus_rows=IF").last), with: "SET @kingbus_rows=MISSING")
+        _ = try await server.output(of: folder.write(refused, to: "refused.sql"), options: ["--force"])
+        #expect(try await rows() == "")
+    }
+
+    func keepsValuesAndOrderInBatches() async throws {
+        let table =
+            "SET sql_mode=''; CREATE TABLE t (id BIGINT PRIMARY KEY, u BIGINT UNSIGNED, l VARCHAR(9) CHARSET latin1, s TEXT, "
+            + "b VARBINARY(9), f FLOAT, e ENUM('a'), j JSON, d DATETIME(3))"
+        // The empty ENUM value needs a statement of its own.
+        let fill = Self.insert(-30...30) { id in
+            id % 2 == 0
+                ? #"1, '";''', 'a\\b\n-- ', 'x', 0.1, '\#(id == 0 ? "z" : "a")', '{"a":"b"}', '0000-00-00'"#
+                : "~0, 'é', 'é', x'ff00', NULL, NULL, '1.5', '2020-01-01 00:00:00.5'"
+        }
+        let sum = "SELECT BIT_XOR(CRC32(CONCAT_WS(',', id, HEX(l), HEX(s), HEX(b)))) FROM g.t"
+        try await undo("\(table); \(fill)", "DELETE FROM t")
+        try expectInScript("EXECUTE kingbus_rows", atLeast: 2)
+        let restored = try await server.query(sum)
+        try await server.run("SET NAMES utf8mb4; USE g; DROP TABLE t; \(table); \(fill);")
+        #expect(try await server.query(sum) == restored)
+        try await undo(table, "SET sql_mode=''; \(fill)")
+
+        // Each row is the child of the one before it, and the keys are in no order.
+        let ids = (0..<50).map { $0 * 37 % 50 }
+        let chain = Self.insert(ids) { $0 == 0 ? "NULL" : "\(($0 + 13) % 50)" }
+        let key = "ALTER TABLE t ADD FOREIGN KEY (p) REFERENCES t (id)"
+        let tree = "CREATE TABLE t (id INT PRIMARY KEY, p INT)"
+        let lastFirst = ids.reversed().map { "\($0)" }.joined(separator: ",")
+        try await undo("\(tree); \(key); \(chain)", "DELETE FROM t ORDER BY FIELD(id, \(lastFirst))")
+        try await undo(tree, chain, later: key)
+        try await undo("\(tree); \(key)", chain)
+        try await undo("\(tree); \(key)", chain, later: "INSERT INTO t VALUES (99, 7)", stop: "has child rows")
     }
 
     func checksColumns() async throws {
