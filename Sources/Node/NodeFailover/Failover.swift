@@ -118,8 +118,8 @@ package final class Failover: Sendable {
     /// Passes the committed settings to the monitor, and wakes the decision loop.
     package func settingsChanged(_ settings: FailoverSettings) {
         monitor.setServers(settings.servers.compactMap(environment.target))
+        monitor.setPolicy(settings.policy)
         monitor.setPrimary(settings.openPrimary?.name)
-        monitor.setCrashTime(settings.policy.crashMilliseconds.map { .milliseconds(Int64($0)) })
         wake()
     }
 
@@ -146,6 +146,7 @@ package final class Failover: Sendable {
             settings: state.settings.failover, log: state.executed, response: responses[name], now: UnixTime.now.seconds)
         check.logAgeSeconds = logTimes.ageSeconds()
         check.allFacts = responses.mapValues(\.facts)
+        check.late = monitor.late
         check.accounts = monitor.accounts
         return check
     }

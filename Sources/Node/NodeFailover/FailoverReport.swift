@@ -56,6 +56,8 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package var silent: [String]
     /// The names of the servers whose hosts have refused the node's connections for ``FailoverPolicy/crashMilliseconds``.
     package var refusing: [String]
+    /// See ``ServerMonitor/silentHosts``. These servers are in ``silent``, too. Release 0.8.0 does not report it.
+    package var silentHosts: [String: Double]?
     /// From a leader: what the primary change waits for; empty if nothing has to be done.
     package var waitsFor: String
     /// From a leader: why the last task failed, by the server's name.
@@ -92,6 +94,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     var urgentPart: FailoverReport {
         var report = self
         report.quietSeconds = [:]
+        report.silentHosts = nil
         report.throttling = nil
         report.missedTarget = nil
         report.primary?.ageSeconds = 0

@@ -33,6 +33,7 @@ final class FailoverReporter: Sendable {
         var report = FailoverReport(
             silent: monitor.unreachable.sorted(), waitsFor: status.waitsFor, problems: status.problems,
             quietSeconds: monitor.secondsSinceContact, primary: primaryReport, denied: status.denied, refusing: monitor.refusing.sorted())
+        if case let hosts = monitor.silentHosts, !hosts.isEmpty { report.silentHosts = hosts }
         if environment.consensus.currentRole.isLeader {
             report.digests = monitor.digests
             report.throttling = flowControl.report

@@ -66,6 +66,8 @@ package final class MySQLConnection {
     /// `host:port`.
     package var endpoint: String { channel?.endpoint ?? HostPort(host: url.host, port: url.port).description }
     package var interrupter: Interrupter { Interrupter(channel: channel) }
+    /// Nil unless the connection uses TCP.
+    package var link: ServerLink? { channel?.link }
 
     /// The time limit for the whole answer to a query, from ``Options`` at first.
     package var answerTimeoutMilliseconds: UInt64

@@ -68,6 +68,8 @@ struct ServerChannel: Sendable {
 
     func stopProbing() { _ = channel.setOption(.socketOption(.so_keepalive), value: 0) }
 
+    var link: ServerLink? { ServerLink(channel) }
+
     /// Whether a read would wait.
     var isIdle: Bool { inbox.isEmpty }
 

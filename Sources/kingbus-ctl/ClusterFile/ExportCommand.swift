@@ -133,8 +133,9 @@ struct ExportCommand: CtlCommand {
             return "  \(YAMLNode.quoted(server.name)): \(more.isEmpty ? url : "{url: \(url)\(more)}")"
         }
         let lag: [String] = settings.targetLag.map { ["target-lag: \(age($0))"] } ?? []
-        return ["servers:"] + servers + [
-            "failover:", "  mode: \(answer.automatic ? "auto" : "manual")", "  detect-after: \(age(settings.detectAfter))",
+        let detection: [String] = settings.explicitDetectAfter.map { ["  detect-after: \(age($0))"] } ?? []
+        let head: [String] = ["servers:"] + servers + ["failover:", "  mode: \(answer.automatic ? "auto" : "manual")"]
+        return head + detection + [
             "  stuck-after: \(age(settings.stuckAfter))", "  max-per-hour: \(settings.maxPerHour)",
             "  enable-events: \(settings.enableEvents)",
             "  cross-zones: \(settings.crossZones)", "  refused-after: \(settings.refusalTime?.text ?? "none")",

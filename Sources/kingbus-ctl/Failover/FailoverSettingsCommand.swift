@@ -23,7 +23,9 @@ struct FailoverSettingsCommand: CtlCommand {
     @OptionGroup var connection: ConnectionOptions
 
     @Option(
-        help: ArgumentHelp("Fail over if the primary has not responded for this long: 3s to 1h. Initially 3s.", valueName: "time"),
+        help: ArgumentHelp(
+            "Fail over if the primary has not responded for this long: 3s to 1h. Initially 3s, and in a new cluster 1.5s for a silent host.",
+            valueName: "time"),
         transform: AgeAmount.init(typed:))
     var detectAfter: AgeAmount?
 
@@ -98,7 +100,7 @@ extension ShortAgeAmount {
 
 extension FailoverSettingsAnswer {
     var text: String {
-        var table = Table(["detect-after", QuantityText.text(seconds: detectAfter)])
+        var table = Table(["detect-after", detectionText])
         table.add(["refused-after", refusalTime?.text ?? "never"])
         table.add(["stuck-after", stuckAfter.map(QuantityText.text) ?? "never"])
         table.add(["max-per-hour", "\(maxPerHour)"])

@@ -51,7 +51,8 @@ struct TopText {
         let next = failover.next.map { "\($0) is next; " } ?? "no candidate; "
         guard failover.automatic else { return next + "not automatic" }
         if let reason = failover.paused { return next + "paused: \(reason)" }
-        return next + "automatic after \(failover.settings.detectAfter) s"
+        let soonest: String = failover.settings.silentHostAfter.map { "\($0) to " } ?? ""
+        return next + "automatic after \(soonest)\(failover.settings.detectAfter) s"
     }
 
     private var members: [String] {

@@ -187,7 +187,9 @@ struct ApplyPlan {
         let old = present.servers.isEmpty ? FailoverSettingsAnswer(.initial) : present.settings
         let (wanted, client) = (file.policy, client)
         let changes = [
-            Self.difference("detect-after", old.detectAfter, wanted.detectAfter.map { $0.seconds }, Wording.age),
+            wanted.detectAfter.flatMap {
+                $0.seconds == old.explicitDetectAfter ? nil : "detect-after \(Wording.age($0.seconds)) instead of \(old.detectionText)"
+            },
             Self.difference("refused-after", old.refusalTime?.milliseconds, wanted.refusedAfter.map { $0.amount?.milliseconds }) {
                 ShortAgeAmount(milliseconds: $0).text
             },

@@ -92,9 +92,13 @@ extension FailoverSettings {
         case (.open, .closed), (.leaving, .closed):
             // Its clients have waited that much longer than the change takes.
             let silence = step.cause == .silence ? " for at least \(policy.detectSeconds) s" : ""
-            let crash =
-                step.hasCrashed ? policy.crashMilliseconds.map { ", and its host refused connections for at least \($0) ms" } : nil
-            let message = "Kingbus no longer acknowledges commits from \(name): \(step.cause.text)\(crash ?? silence)"
+            let symptom: String? =
+                switch step.symptom {
+                case .crash: policy.crashMilliseconds.map { ", and its host refused connections for at least \($0) ms" }
+                case .silentHost: ", and its host was silent for at least \(FailoverPolicy.usualSilentHostMilliseconds) ms"
+                case nil: nil
+                }
+            let message = "Kingbus no longer acknowledges commits from \(name): \(step.cause.text)\(symptom ?? silence)"
             return [HistoryEvent(.closed, message, subject: name, from: name, to: step.target, cause: step.cause)]
         case (.chosen, .open):
             let message = name == step.former ? "\(name) is the primary again" : "\(name) was promoted to replace \(step.former)"

@@ -4,6 +4,9 @@ import Common
 package struct FailoverPolicy: Hashable, Sendable {
     /// A primary is replaced after it has given no sign of life for this long, in seconds.
     package var detectSeconds: UInt64 = 3
+    /// Whether the nodes probe the primary's host; see ``silentHostMilliseconds``. The first registered server sets it, and an operator
+    /// who sets ``detectSeconds`` clears it. An upgrade leaves it off, because it must not make failover more eager.
+    package var probesHost: Bool = false
     /// See ``refusedMilliseconds``.
     package var refusalTime: RefusalTime = .unset
     /// A primary that answers is replaced after it could not commit for this long, in seconds; nil for never.
@@ -43,14 +46,19 @@ package struct FailoverPolicy: Hashable, Sendable {
     /// ``refusedMilliseconds``, if it is shorter than ``detectSeconds``.
     package var crashMilliseconds: UInt64? { refusedMilliseconds.flatMap { $0 < detectSeconds * 1000 ? $0 : nil } }
 
+    /// A primary is replaced after its host has not even responded to TCP for this long, in milliseconds; nil if only ``detectSeconds``
+    /// counts.
+    package var silentHostMilliseconds: UInt64? { probesHost ? Self.usualSilentHostMilliseconds : nil }
+
     /// The policy that the first registered server brings.
     package static var initial: FailoverPolicy {
         var policy = FailoverPolicy()
-        (policy.refusalTime, policy.enablesEvents) = (.usual, true)
+        (policy.refusalTime, policy.enablesEvents, policy.probesHost) = (.usual, true, true)
         return policy
     }
 
     package static let usualRefusedMilliseconds: UInt64 = 300
+    package static let usualSilentHostMilliseconds: UInt64 = 1500
     package static let refusedRange: ClosedRange<UInt64> = 50...3_600_000
     /// Servers are asked once a second, and have a second to answer. With less than three, one late answer would be enough for a failover.
     package static let detectRange: ClosedRange<UInt64> = 3...3600
@@ -62,7 +70,9 @@ package struct FailoverPolicy: Hashable, Sendable {
     package var summary: String {
         let refused = [.unset, .usual].contains(refusalTime) ? "" : ", refused-after \(refusedMilliseconds.map { "\($0)ms" } ?? "never")"
         let lag: String = targetLagSeconds.map { ", target-lag \($0)s" } ?? ""
-        return "detect-after \(detectSeconds)s, stuck-after \(stuckSeconds.map { "\($0)s" } ?? "never"), max-per-hour \(maxPerHour), "
+        let host: String = silentHostMilliseconds.map { " (\($0)ms for a silent host)" } ?? ""
+        let stuck: String = stuckSeconds.map { "\($0)s" } ?? "never"
+        return "detect-after \(detectSeconds)s\(host), stuck-after \(stuck), max-per-hour \(maxPerHour), "
             + (enablesEvents ? "enable-events" : "no-enable-events") + (crossesZones ? "" : ", no-cross-zones") + refused + lag
     }
 }
@@ -153,7 +163,7 @@ extension FailoverSettings {
 extension FailoverPolicy {
     private enum Tag {
         static let detect: UInt16 = 1, stuck: UInt16 = 2, maxPerHour: UInt16 = 3, events: UInt16 = 4, zones: UInt16 = 5
-        static let refused: UInt16 = 6, targetLag: UInt16 = 7
+        static let refused: UInt16 = 6, targetLag: UInt16 = 7, probesHost: UInt16 = 8
     }
 
     /// Values of the field `refused` that are not times.
@@ -173,6 +183,7 @@ extension FailoverPolicy {
         case .after(let milliseconds): writer.field(Tag.refused, milliseconds)
         }
         writer.field(Tag.targetLag, targetLagSeconds)
+        if probesHost { writer.field(Tag.probesHost, true) }
         return writer.bytes
     }
 
@@ -187,6 +198,7 @@ extension FailoverPolicy {
             case Tag.events: enablesEvents = try fields.integer(value) != 0
             case Tag.zones: crossesZones = try fields.integer(value) != 0
             case Tag.targetLag: targetLagSeconds = try fields.integer(value)
+            case Tag.probesHost: probesHost = try fields.integer(value) != 0
             case Tag.refused:
                 let number = try fields.integer(value)
                 refusalTime = number == Refused.never ? .never : number == Refused.usual ? .usual : .after(milliseconds: number)

@@ -201,8 +201,16 @@ public struct PrimaryStep: Hashable, Sendable {
     public internal(set) var cause: Cause
     /// When the step was written: seconds since 1970 by the leader's clock.
     public internal(set) var since: UInt64
-    /// Whether the former primary was left for ``Cause/silence`` early, because its machine refused connections.
-    package internal(set) var hasCrashed: Bool = false
+    /// Why the former primary was left for ``Cause/silence`` before ``FailoverPolicy/detectSeconds``; nil if it was not.
+    package internal(set) var symptom: Symptom?
+
+    /// What has shown early that a primary has failed.
+    package enum Symptom: UInt64, Hashable, Sendable {
+        /// Its host refused connections for ``FailoverPolicy/crashMilliseconds``.
+        case crash = 1
+        /// Its host did not respond for ``FailoverPolicy/silentHostMilliseconds``.
+        case silentHost = 2
+    }
 
     public enum Cause: UInt64, Hashable, Sendable {
         /// It is the first primary.
@@ -245,7 +253,7 @@ extension ClusterSettings {
         failover.rows.forgetAll(except: failover.servers)
         if failover.primary == nil {
             failover.policy.refusalTime = .usual
-            if featureLevel >= .nine { failover.policy.enablesEvents = true }
+            if featureLevel >= .nine { (failover.policy.enablesEvents, failover.policy.probesHost) = (true, true) }
             failover.primary = PrimaryStep(
                 epoch: failover.retiredEpoch + 1, step: .open, server: server.name, former: "", target: "", cause: .first, since: now)
             failover.retiredEpoch = 0
@@ -426,8 +434,8 @@ extension ClusterSettings {
         return true
     }
 
-    /// Notes ``PrimaryStep/hasCrashed``, in the entry that closes a primary.
-    package mutating func noteCrash() { failover.primary?.hasCrashed = true }
+    /// Records the ``PrimaryStep/symptom``, in the entry that closes a primary.
+    package mutating func recordSymptom(_ symptom: PrimaryStep.Symptom?) { failover.primary?.symptom = symptom }
 
     private mutating func pullFromPrimary() {
         guard let server = failover.openPrimary else { return }
@@ -503,7 +511,7 @@ extension RegisteredServer {
 extension PrimaryStep {
     private enum Tag {
         static let epoch: UInt16 = 1, step: UInt16 = 2, server: UInt16 = 3, former: UInt16 = 4, target: UInt16 = 5, cause: UInt16 = 6
-        static let since: UInt16 = 7, crashed: UInt16 = 8
+        static let since: UInt16 = 7, symptom: UInt16 = 8
     }
 
     func encoded() -> [UInt8] {
@@ -515,7 +523,7 @@ extension PrimaryStep {
         writer.field(Tag.target, target)
         writer.field(Tag.cause, cause.rawValue)
         writer.field(Tag.since, since)
-        if hasCrashed { writer.field(Tag.crashed, true) }
+        if let symptom { writer.field(Tag.symptom, symptom.rawValue) }
         return writer.bytes
     }
 
@@ -531,7 +539,7 @@ extension PrimaryStep {
             case Tag.target: target = value.string
             case Tag.cause: cause = try fields.word(value)
             case Tag.since: since = try fields.integer(value)
-            case Tag.crashed: hasCrashed = try fields.integer(value) != 0
+            case Tag.symptom: symptom = try fields.word(value) as Symptom
             default: throw fields.unknownField()
             }
         }

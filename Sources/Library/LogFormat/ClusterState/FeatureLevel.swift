@@ -48,6 +48,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// The list of each ``ImportChannel``: field 46 of ``ClusterSettings``.
     /// The issuers of the servers' certificates: field 15 of ``RegisteredServer``, and field 39 of ``ClusterSettings``.
     /// ``ClusterSettings``: the encryption of the log (fields 37 and 38), the ``RowRecord`` (field 40), and the ``Regions`` (field 43).
+    /// ``FailoverPolicy``: whether the primary's host is probed (field 8). ``PrimaryStep``: the symptom 2.
     case nine = 9
 
     /// The highest level that this build reads and writes.
@@ -142,6 +143,7 @@ extension ClusterSettings {
         Addition("recording which users log in", .nine) { !$0.failover.usersSeen.isEmpty },
         Addition("the comparison of rows", .nine) { $0.failover.rows != RowRecord() },
         Addition("the setting regions", .nine) { $0.failover.regions != Regions() },
+        Addition("the detection of a silent host", .nine) { $0.failover.policy.probesHost || $0.failover.primary?.symptom == .silentHost },
         Addition("a generation", .nine) { $0.failover.recovery != nil },
     ]
 

@@ -149,6 +149,7 @@ function failoverFacts({ leader }) {
   const fact = (title, value, level, ...details) => h("div", {}, h("dt", {}, title),
     h("dd", {}, h("b", { class: level || null }, value), details.flat().filter(detail => detail).map(detail => h("small", {}, brief(detail)))));
   const trigger = settings && `after ${time(settings.detect_after)} without a response`
+    + (settings.silent_host_after ? `, or ${time(settings.silent_host_after)} if the host is silent` : "")
     + (settings.refused_after && settings.refused_after < settings.detect_after ? `, or ${time(settings.refused_after)} after a crash` : "")
     + (settings.stuck_after ? `, or ${time(settings.stuck_after)} without a commit` : "");
   const { failover_seconds: wait, commit_delay_seconds: delay } = seen.failover;

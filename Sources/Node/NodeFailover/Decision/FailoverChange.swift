@@ -18,9 +18,10 @@ extension FailoverDecision {
         /// Replicate from the primary again. The cluster had stopped because a crash cost the primary transactions, which it has recovered.
         case unbar(serverUUID: String)
         /// Stop acknowledging the primary, and begin a new epoch. ``View/lossRisk`` and ``View/respondedAt`` are stored with the former
-        /// primary for its rejoin, and ``PrimaryStep/hasCrashed`` with the step.
+        /// primary for its rejoin, and the ``PrimaryStep/symptom`` with the step.
         case stopAcknowledging(
-            PrimaryStep.Cause, target: String = "", lossRisk: String? = nil, respondedAt: UInt64? = nil, hasCrashed: Bool = false)
+            PrimaryStep.Cause, target: String = "", lossRisk: String? = nil, respondedAt: UInt64? = nil, symptom: PrimaryStep.Symptom? = nil
+        )
         /// Name the candidate that is to be promoted.
         case choose(String)
         /// Name the chosen server as the primary. A later task makes it writable.
@@ -82,11 +83,11 @@ extension FailoverDecision.Change {
         case .endMaintenance: settings.failover.endMaintenance { $0.until <= now }
         case .resumeMaintenance: return settings.resumeMaintenance(in: epoch, at: now)
         case .unbar(let serverUUID): return settings.upstream.unbar(serverUUID)
-        case .stopAcknowledging(let cause, let target, let lossRisk, let respondedAt, let hasCrashed):
+        case .stopAcknowledging(let cause, let target, let lossRisk, let respondedAt, let symptom):
             // A maintenance may have begun since the decision.
             if cause.isAutomatic, settings.failover.maintenanceOfPrimary(at: now) != nil { return false }
             guard settings.closePrimary(of: epoch, because: cause, to: target, at: now) else { return false }
-            if hasCrashed { settings.noteCrash() }
+            settings.recordSymptom(symptom)
             return settings.noteLastAnswer(of: primary.server, lossRisk: lossRisk, answeredAt: respondedAt)
         case .choose(let name): return settings.choose(name, during: primary, at: now)
         case .promote(let name): return settings.openPrimary(name, of: epoch, at: now)

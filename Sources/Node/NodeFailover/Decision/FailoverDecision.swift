@@ -82,7 +82,8 @@ package struct FailoverDecision {
         let isAutomatic = cause != .request
         guard (isAutomatic ? reasonNotToReplace : obstacleToPromotion(nil)) == nil else { return nil }
         guard !(isAutomatic ? automaticCandidates : candidates(besides: primaryName)).isEmpty else { return nil }
-        return .change(.stopAcknowledging(cause, lossRisk: view.lossRisk, respondedAt: view.respondedAt, hasCrashed: hasCrashed))
+        let symptom: PrimaryStep.Symptom? = hasCrashed ? .crash : cause == .silence && view.isPrimaryHostSilent ? .silentHost : nil
+        return .change(.stopAcknowledging(cause, lossRisk: view.lossRisk, respondedAt: view.respondedAt, symptom: symptom))
     }
 
     /// Why only an operator may replace the primary; nil if automatic failover is allowed, even if there is no candidate.

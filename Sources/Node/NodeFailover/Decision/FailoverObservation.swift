@@ -108,6 +108,7 @@ extension FailoverDecision.View {
         sources = witnesses.sources
         isPrimaryUnreachable = witnesses.isUnreachable(primary.name)
         isPrimaryRefusing = witnesses.isRefusing(primary.name)
+        isPrimaryHostSilent = witnesses.isHostSilent(primary.name)
         primaryQuietSeconds = witnesses.quietSeconds(of: primary.name)
         lossRisk = witnesses.lossRisk(about: primary.name, log: log)
         respondedAt = witnesses.timeOfLastResponse(of: primary.name)

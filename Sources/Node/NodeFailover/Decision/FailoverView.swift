@@ -40,6 +40,8 @@ extension FailoverDecision {
         /// Whether a quorum of the voters has had connections refused for ``FailoverPolicy/crashMilliseconds``, and no voter gets a
         /// response.
         var isPrimaryRefusing = false
+        /// See ``PrimaryWitnesses/isHostSilent(_:)``.
+        var isPrimaryHostSilent = false
         /// Why a failover could lose confirmed commits, by the primary's last response to any node, however old; nil if it cannot.
         package var lossRisk: String?
         /// The time of the primary's last response, in seconds since 1970 by the primary's clock.
@@ -106,7 +108,7 @@ extension FailoverDecision {
 
 extension FailoverDecision.View {
     /// Whether the primary has been unreachable for the time of `--detect-after`. ``isPrimaryUnreachable`` already implies the shortest
-    /// time that this setting allows.
+    /// time that this setting allows, or a silent host.
     ///
     /// A primary that shuts down has a closed port, and confirms its blocked commits if it loses the dump. So it is not overdue while its
     /// dump still delivers transactions: Kingbus must keep storing and acknowledging them.

@@ -8,6 +8,9 @@ import MySQLClient
 /// A node uses its own copy of the log and its own polls, so the checks also work without a leader. If the node is partitioned, its log may
 /// be old, and may not show a later failover. The node then has to see in its polls that no other server has become the primary.
 package struct HealthCheck: Sendable {
+    /// If the log is this old, the responses from before a partition have expired. A slow poll then takes no primary out.
+    private static let expirySeconds: Double = 4
+
     var settings: FailoverSettings
     /// Every transaction that is committed in the cluster log.
     var log: GTIDSet
@@ -19,6 +22,8 @@ package struct HealthCheck: Sendable {
     var logAgeSeconds = 0.0
     /// The last responses of all servers that respond to this node.
     var allFacts: [String: ObservedServer] = [:]
+    /// See ``ServerMonitor/late``.
+    var late: Set<String> = []
     /// See ``AccountAccess/accounts``.
     var accounts: [String: ServerAccounts] = [:]
 
@@ -26,7 +31,9 @@ package struct HealthCheck: Sendable {
     package func reasonNotToWrite(to name: String, isWritableForOthers: @autoclosure () -> Bool = false) -> String? {
         guard let server = settings[name] else { return "it is not registered" }
         guard settings.openPrimary?.name == name else { return "it is not the primary" }
-        guard logAgeSeconds < Double(settings.policy.detectSeconds) || isPrimaryUnrivalled else {
+        // The other nodes may have failed over after this time. Neither an older log nor an older response shows that they have not.
+        let seconds = settings.policy.silentHostMilliseconds.map { Double($0) / 1000 } ?? Double(settings.policy.detectSeconds)
+        guard logAgeSeconds < seconds || isPrimaryUnrivalled(ignoring: logAgeSeconds < Self.expirySeconds ? late : []) else {
             return "this node is cut off from the cluster, and another server may be the primary by now"
         }
         guard let latest = response else { return isWritableForOthers() ? nil : "it does not respond" }
@@ -77,17 +84,18 @@ package struct HealthCheck: Sendable {
         guard lag <= maxLag else { return "it lags by \(lag) s" }
         // Lag is measured against this node's log. If that log is old, the result counts only if the primary has committed nothing since.
         guard logAgeSeconds >= max(LogMoment.currentSeconds, Double(maxLag)) else { return nil }
-        let isLogComplete = isPrimaryUnrivalled && settings.openPrimary.flatMap { allFacts[$0.name] }?.executed.isSubset(of: log) == true
+        let isLogComplete = isPrimaryUnrivalled() && settings.openPrimary.flatMap { allFacts[$0.name] }?.executed.isSubset(of: log) == true
         return isLogComplete ? nil : "its lag is unknown because this node is cut off from the cluster"
     }
 
     /// Whether each server that could have replaced the primary is seen to be read-only, and to have committed nothing that the log lacks.
-    private var isPrimaryUnrivalled: Bool {
+    /// The responses of the servers in `ignored` do not count.
+    private func isPrimaryUnrivalled(ignoring ignored: Set<String> = []) -> Bool {
         guard let primary = settings.openPrimary else { return false }
         return settings.servers.allSatisfy { server in
             guard server.name != primary.name, server.priority > 0 else { return true }
             guard let facts = allFacts[server.name], facts.serverUUID == server.serverUUID, facts.isReadOnly else { return false }
-            return facts.executed.committed(at: server.serverUUID).isSubset(of: log)
+            return !ignored.contains(server.name) && facts.executed.committed(at: server.serverUUID).isSubset(of: log)
         }
     }
 }

@@ -9,6 +9,9 @@ package protocol PrimaryWitnesses: Sendable {
     /// Whether a server's host refuses the connections of a quorum of the voters, and no reachable voter has contact with the server.
     func isRefusing(_ server: String) -> Bool
 
+    /// Whether a server's host does not even respond to this node's TCP probes; see ``HostSilence``.
+    func isHostSilent(_ server: String) -> Bool
+
     /// The time since any voter last had contact with a server, in seconds.
     func quietSeconds(of server: String) -> Double
 

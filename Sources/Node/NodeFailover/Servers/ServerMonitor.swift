@@ -1,3 +1,4 @@
+import LogFormat
 import Logging
 import MySQLClient
 import NIOCore
@@ -73,10 +74,15 @@ package final class ServerMonitor: Sendable {
     package var loginFailures: [String: ClientError] { collect { $0.isUnreachable && $0.failure?.newIssuer == nil ? nil : $0.failure } }
     /// The servers at which Kingbus's user has some privilege only through a role.
     package var withPrivilegedRoles: Set<String> { servers { $0.account.roles == .privileged } }
-    /// The servers without contact for three seconds, or whose link flaps. An error from MySQL is a contact; an open port alone is not.
+    /// The servers without contact for three seconds, or whose link flaps, or whose host is silent. An error from MySQL is a contact; an
+    /// open port alone is not.
     var unreachable: Set<String> { servers(where: \.isUnreachable) }
     /// The servers whose hosts have refused all connections for ``FailoverPolicy/crashMilliseconds``. They have probably crashed.
     var refusing: Set<String> { servers(where: \.closedPort.isLasting) }
+    /// For each server whose host is silent, the seconds since the first lost probe; see ``HostSilence``.
+    var silentHosts: [String: Double] { collect { $0.host.silentSince.map { (NIODeadline.now() - $0).inSeconds } } }
+    /// The servers whose last response is older than ``FailoverPolicy/silentHostMilliseconds``.
+    var late: Set<String> { servers(where: \.isLate) }
     var secondsSinceContact: [String: Double] { collect(\.secondsSinceContact) }
 
     /// Whether the server's host refused the last connection.
@@ -114,8 +120,13 @@ package final class ServerMonitor: Sendable {
     /// Names the server to which load balancers send writers; nil if there is none.
     func setPrimary(_ primary: String?) { for (name, poller) in pollers { poller.setPrimary(name == primary) } }
 
-    /// Sets for how long a host must refuse connections before its server counts as ``refusing``; nil for never.
-    func setCrashTime(_ time: TimeAmount?) { for poller in pollers.values { poller.setCrashTime(time) } }
+    /// Sets after what time a server counts as ``refusing``, or as one of the ``silentHosts``.
+    func setPolicy(_ policy: FailoverPolicy) {
+        func time(_ milliseconds: UInt64?) -> TimeAmount? { milliseconds.map { .milliseconds(Int64($0)) } }
+        for poller in pollers.values {
+            poller.setTimes(crash: time(policy.crashMilliseconds), silentHost: time(policy.silentHostMilliseconds))
+        }
+    }
 
     /// Polls all servers ten times a second while this is on, as during a failover or switchover.
     func setFastPolling(_ isPollingFast: Bool) {

@@ -12,9 +12,11 @@ import NodeUpstream
 /// - The login thread logs in every five seconds, and queries the complete state. Every ``ServerTask`` needs a new login, so the node must
 ///   know if logins fail. A login can take long: while a CREATE USER or GRANT waits for its ACK, nobody can log in.
 ///
+/// While the server is the primary, a third thread probes its host; see ``HostSilence``.
+///
 /// On a follower, both threads query less while the ``LeaderDigest`` shows that the rest of the state has not changed.
 final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`; only the polling thread uses the rest.
-    /// What the two threads share with each other and with the ``ServerMonitor``.
+    /// What the threads share with each other and with the ``ServerMonitor``.
     struct Shared {
         var target: ServerTarget
         /// Whether the polling connection was opened with another URL or other privileges. It stays in use until it has a replacement.
@@ -41,6 +43,11 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         var failure: ClientError?
         var outages = LinkOutages()
         var closedPort = ClosedPort()
+        var host = HostSilence()
+        /// That of the last polling connection, which may be closed.
+        var link: ServerLink?
+        /// Whether the thread that probes the host runs.
+        var isProbing = false
         /// When the server reported that it is shutting down; nil if it has responded since.
         var shutdownAt: NIODeadline?
         var isPollRequested = false
@@ -58,20 +65,29 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
 
         /// For how long the last response counts. A poll takes about ten round trips, so the next one of a replica on another continent can
         /// be later than the usual timeout. The time to detect a failed primary does not change.
-        private var patience: TimeAmount {
-            guard !isPrimary, let response else { return ServerPoller.timeout }
-            return ServerPoller.timeout + min(2 * (respondedAt - response.queriedAt), ServerPoller.timeout)
+        private var patience: TimeAmount { ServerPoller.timeout + distance }
+
+        /// The part of ``patience`` that allows for the round trips.
+        private var distance: TimeAmount {
+            guard !isPrimary, let response else { return .zero }
+            return min(2 * (respondedAt - response.queriedAt), ServerPoller.timeout)
         }
 
-        /// The last response; nil if it is too old, the link flaps, or the host keeps refusing connections.
+        /// Whether the last response is older than the time after which a silent primary is replaced.
+        var isLate: Bool { host.limit.map { NIODeadline.now() - respondedAt >= $0 + distance } ?? false }
+
+        /// Where probes must go; nil if the host is not to be probed.
+        var linkToProbe: ServerLink? { isPrimary && host.limit != nil && !isStopped ? link : nil }
+
+        /// The last response; nil if it is too old, the link flaps, or the host is silent or keeps refusing connections.
         var recentResponse: ServerMonitor.Response? {
             let isRecent = NIODeadline.now() - respondedAt < patience
-            return isRecent && outages.flappingSince == nil && !closedPort.isLasting ? response : nil
+            return isRecent && outages.flappingSince == nil && !closedPort.isLasting && host.silentSince == nil ? response : nil
         }
 
         var isUnreachable: Bool {
             let timeout = isLoggingIn ? ServerPoller.loginTimeout : patience
-            return outages.flappingSince != nil || NIODeadline.now() - lastContactAt >= timeout
+            return outages.flappingSince != nil || host.silentSince != nil || NIODeadline.now() - lastContactAt >= timeout
         }
 
         /// Contacts over a flapping link do not count. Without any contact the result is a billion, so that a node that has just started
@@ -84,6 +100,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             hasHadContact = true
             outages.recordContact(at: lastContactAt)
             closedPort.reset()
+            host.recordContact(at: lastContactAt)
         }
     }
 
@@ -168,7 +185,9 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// Records the leader's digest, and polls at once if it shows a change that this node has not seen.
     func record(leaderDigest digest: UInt32?) { if monitor.locked({ shared.digest.record(digest, at: .now()) }) { pollNow() } }
 
-    func setCrashTime(_ time: TimeAmount?) { monitor.locked { shared.closedPort.crashTime = time } }
+    func setTimes(crash: TimeAmount?, silentHost: TimeAmount?) {
+        monitor.locked { (shared.closedPort.crashTime, shared.host.limit) = (crash, silentHost) }
+    }
 
     func pollNow() {
         monitor.locked {
@@ -214,6 +233,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         while wait(pause, for: \.isPollRequested) != nil {
             let result = turn()
             pause = result.pause
+            startProbing()
             let state = read { ($0.isUnreachable, $0.closedPort.isClosed, $0.closedPort.isLasting) }
             if result.hasNews || state != lastState { onChange() }
             lastState = state
@@ -236,6 +256,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         if let replacement = monitor.locked({ shared.replacement.take() }), session != nil {
             session = replacement
             login.stopper.watch(replacement.connection)
+            monitor.locked { shared.link = replacement.connection.link }
         }
         guard session != nil || login.isDue else { return (Self.interval, false) }
         let begin = NIODeadline.now()
@@ -254,6 +275,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             return (isUrgent ? Self.fastInterval : isClose ? Self.closeInterval : Self.interval, hasNews)
         } catch {
             let wasConnected = session != nil
+            let isStalled = error.code == .silent && (!wasConnected || session?.connection.link?.state?.isDelivered == true)
             session = nil
             isLockedOut = !wasConnected && error.code != .unreachable
             // If a shutdown begins during a poll, MySQL closes the connection without an error, as at a crash. An idle one still gets
@@ -263,6 +285,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let hadContact = monitor.locked {
                 if isShutdown { shared.shutdownAt = shared.shutdownAt ?? .now() }
                 if case .server = error.code { shared.recordContact() }
+                if isStalled { shared.host.recordStall() }
                 if error.code == .unreachable { shared.outages.recordOutage(at: .now()) }
                 if error.isPortClosed { shared.closedPort.recordRefusal(at: .now()) } else { shared.closedPort.reset() }
                 shared.connectedAt = nil
@@ -335,6 +358,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         monitor.locked {
             shared.digest.recordLogin(.all, at: .now())
             shared.account = (facts.grants, login.roles)
+            shared.link = connection.link
         }
         // At `max_connections`, this login has used the one connection that MySQL reserves for administrators. It is closed again, because
         // the binlog dump or the fence needs that connection to release the blocked clients.
@@ -378,6 +402,49 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             }
             return facts != last?.facts || hasTask != last?.hasTask
         }
+    }
+
+    // MARK: - The probing thread
+
+    private func startProbing() {
+        let isDue = monitor.locked { shared.linkToProbe != nil && !exchange(&shared.isProbing, with: true) }
+        if isDue { WorkerThread { [self] in probeHost() }.detach() }
+    }
+
+    /// Probes the host for as long as the server is the primary. If the host is silent then, it counts as silent until MySQL responds.
+    private func probeHost() {
+        var probe = HostProbe()
+        while let (link, roundTime) = nextRound() {
+            let begin = NIODeadline.now()
+            let outcome = probe.runRound(to: link.address, until: begin + roundTime)
+            let acknowledgedAt: NIODeadline? = if case .loss = outcome { link.state?.acknowledgedAt } else { nil }
+            let (wasSilent, isSilent) = monitor.locked {
+                let wasSilent = shared.host.silentSince != nil
+                switch outcome {
+                case .response(let roundTrip): shared.host.recordResponse(roundTrip: roundTrip, at: .now())
+                case .loss: shared.host.recordLoss(from: begin, to: .now())
+                case .ownFailure: shared.host.recordOwnFailure()
+                }
+                if let acknowledgedAt { shared.host.recordAcknowledgement(at: acknowledgedAt) }
+                return (wasSilent, shared.host.silentSince != nil)
+            }
+            if isSilent != wasSilent { onChange() }
+            if isSilent, !wasSilent { logger.warning("the host of the MySQL server \(name) is silent: it does not respond to TCP") }
+            if case .response = outcome { pauseProbing() }
+        }
+    }
+
+    /// Nil if the thread must exit.
+    private func nextRound() -> (link: ServerLink, time: TimeAmount)? {
+        monitor.locked {
+            shared.isProbing = shared.linkToProbe != nil
+            return shared.linkToProbe.map { ($0, shared.host.roundTime) }
+        }
+    }
+
+    private func pauseProbing() {
+        let deadline = MonotonicTime.inMilliseconds(UInt64(HostSilence.interval.nanoseconds / 1_000_000))
+        monitor.locked { while !shared.isStopped, monitor.wait(until: deadline) {} }
     }
 
     // MARK: - The login thread

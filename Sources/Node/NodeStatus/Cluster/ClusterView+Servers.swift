@@ -14,7 +14,7 @@ extension ClusterView: PrimaryWitnesses {
     /// password does not count. If this node is such a member, the result is false: as the leader, it would not know whether commits can be
     /// lost.
     package func isUnreachable(_ server: String) -> Bool {
-        let reaching = pollingVoters(of: server).filter { !isUnreachable(server, from: $0) }
+        let reaching = pollingVoters(of: server).filter { !isUnreachable(server, from: $0) && !isGone($0, withHostOf: server) }
         return !own.cannotPoll(server) && isUnreachableForQuorum(server) && !reaching.contains(where: couldLead)
     }
 
@@ -24,6 +24,14 @@ extension ClusterView: PrimaryWitnesses {
         let polling = pollingVoters(of: server)
         let others = polling.filter { report(of: $0)?.failover.refusing.contains(server) != true }
         return !own.cannotPoll(server) && isQuorum(polling.count - others.count) && others.allSatisfy { isUnreachable(server, from: $0) }
+    }
+
+    package func isHostSilent(_ server: String) -> Bool { own.failover.silentHosts?[server] != nil }
+
+    /// Whether a member has sent no report since a server's host became silent, as a node on that host does. Its last report still counts
+    /// as fresh, but its contact with the server is from before the failure.
+    private func isGone(_ member: Member, withHostOf server: String) -> Bool {
+        own.failover.silentHosts?[server].map { reportAgeSeconds(member) ?? 0 > $0 } ?? false
     }
 
     private func pollingVoters(of server: String) -> [Member] {
@@ -60,11 +68,14 @@ extension ClusterView: PrimaryWitnesses {
         var serving: [HostPort] = []
         var lost: Set<HostPort> = []
         var (places, behind): ([HostPort: String], Set<HostPort>) = ([:], [])
+        // A candidate cannot catch up from a node that has failed together with the primary, and writers wait for it.
+        let failed = (own.failover.silentHosts ?? [:]).keys.filter { isUnreachable($0) }
         for member in membership.members.filter(isSelf) + membership.members.filter({ !isSelf($0) }) {
             guard let address = HostPort(parsing: report(of: member)?.mysql ?? member.mysqlAddress) else { continue }
             places[address] = regions.region(of: member.name)
             if isBehind(member) { behind.insert(address) }
-            if unreached.contains(memberID(member)) || reportAgeSeconds(member) ?? 0 > Self.lostSeconds {
+            let hasFailed = failed.contains { isGone(member, withHostOf: $0) }
+            if hasFailed || unreached.contains(memberID(member)) || reportAgeSeconds(member) ?? 0 > Self.lostSeconds {
                 lost.insert(address)
             } else if isReachable(member) {
                 serving.append(address)

@@ -84,7 +84,9 @@ extension ServerOverview {
     func isolationAlert(_ server: RegisteredServer) -> ServerAlert? {
         let name = server.name
         guard isPrimary(server), !view.isPrimaryUnreachable else { return nil }
-        guard cluster.isUnreachableForQuorum(name), cluster.quietSeconds(of: name) < 2 else { return nil }
+        // The nodes notice a silent host one after the other. A contact from before the silence isolates nothing.
+        let recentSeconds = min(2, cluster.own.failover.silentHosts?[name] ?? .infinity)
+        guard cluster.isUnreachableForQuorum(name), cluster.quietSeconds(of: name) < recentSeconds else { return nil }
         return ServerAlert(
             code: .primaryIsolated,
             predicate: "is the primary, but is reachable only from \(cluster.members(reaching: name).joined(separator: ", ")); "

@@ -1,9 +1,14 @@
+import Common
 import LogFormat
 
 /// `GET /v1/failover/settings`, and the answer to their change.
 package struct FailoverSettingsAnswer: APIObject {
     @Field("Fail over after the primary has not responded for this many seconds: 3 to 3600.")
     package var detectAfter: UInt64
+    @Field(
+        "Fail over after the primary's host has not even responded to TCP for this many seconds. Null if detect_after was set, or if "
+            + "a release before 0.9.0 registered the servers.")
+    package var silentHostAfter: Double?
     @Field("Fail over after a responsive primary has been unable to commit for this many seconds: 5 to 3600. Null for never.")
     package var stuckAfter: UInt64?
     @Field("The maximum number of automatic failovers within an hour: 1 to 60. Further failovers require an operator.")
@@ -34,6 +39,16 @@ package struct FailoverSettingsAnswer: APIObject {
             enableEvents: policy.enablesEvents)
         (crossZones, targetLag) = (policy.crossesZones, policy.targetLagSeconds)
         refusedAfter = policy.refusedMilliseconds.map { ShortAgeAmount(milliseconds: $0).seconds }
+        silentHostAfter = policy.silentHostMilliseconds.map { ShortAgeAmount(milliseconds: $0).seconds }
+    }
+
+    /// ``detectAfter``, if it applies to a silent host, too. Nil for the default, which no value of the setting expresses.
+    package var explicitDetectAfter: UInt64? { silentHostAfter == nil ? detectAfter : nil }
+
+    /// ``detectAfter`` and ``silentHostAfter`` for an operator: `3s (1500ms for a silent host)`.
+    package var detectionText: String {
+        let host: String? = silentHostAfter.flatMap(ShortAgeAmount.init(seconds:)).map { " (\($0.text) for a silent host)" }
+        return QuantityText.text(seconds: detectAfter) + (host ?? "")
     }
 
     /// ``refusedAfter``; nil for never.
@@ -42,7 +57,7 @@ package struct FailoverSettingsAnswer: APIObject {
 
 /// The body of `PUT /v1/failover/settings`. A setting that is left out stays as it is.
 package struct FailoverSettingsChange: RequestParameters {
-    @Field("Fail over after the primary has not responded for this many seconds: 3 to 3600.")
+    @Field("Fail over after the primary has not responded for this many seconds: 3 to 3600. Once set, it also applies to a silent host.")
     package var detectAfter: AgeAmount?
     @Field("Fail over after a responsive primary has been unable to commit for this many seconds: 5 to 3600. Null for never.")
     package var stuckAfter: Limit<AgeAmount>?
@@ -79,6 +94,7 @@ package struct FailoverSettingsChange: RequestParameters {
         var new = policy
         if let seconds = detectAfter?.seconds {
             new.detectSeconds = try check(seconds, "detect_after", FailoverPolicy.detectRange, " seconds")
+            new.probesHost = false
         }
         if let limit = refusedAfter {
             new.refusalTime = .never
