@@ -15,8 +15,6 @@ compute_beside() {
     for id in "${ids[@]}"; do wait "$id" 2>/dev/null || true; done
 }
 
-primary_epoch() { [[ $(site_control servers list --output json || true) =~ \"epoch\":([0-9]+) ]] && echo "${BASH_REMATCH[1]}"; }
-
 measure_busy() {
     local site=busy side=today before
     say "A client commits for $busy_seconds s beside $busy_processes processes that compute"

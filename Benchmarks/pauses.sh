@@ -7,9 +7,14 @@ commits_after_change=400
 # Small events, because the time of a scan depends on their number.
 pause_server_options=(--binlog-row-event-max-size=256)
 
+# Network outages of one second at the primary. The time between two is longer than that in which a link counts as flapping.
+outage_count=20
+seconds_between_outages=6
+
 # KEY|TITLE|AIM in seconds
 pause_changes=(
-    "primary_killed|kill -9 of the primary|1.0" "switchover|switchover|0.5" "primary_silent|the primary's machine goes silent|4.0"
+    "primary_killed|kill -9 of the primary|1.0" "switchover|switchover|0.5" "primary_silent|the primary's machine goes silent|1.8"
+    "leader_silent|the primary's machine goes silent, with the leader on it|2.8"
     "leader_transfer|leader transfer|0.15" "leader_killed|kill -9 of the leader|1.2"
 )
 
@@ -79,12 +84,33 @@ prepare_change() {
     wait_for_health
 }
 
+# cause_outages SERVER
+cause_outages() {
+    local outage
+    for ((outage = 0; outage < outage_count; outage++)); do
+        begin_silence "$1"
+        pause 1
+        end_silence
+        # The fraction lets the outages begin at different moments between two polls.
+        pause "$seconds_between_outages.$((outage % 10))"
+    done
+}
+
+# measure_outages SERVER: counts the failovers that short outages of the primary's network cause.
+measure_outages() {
+    local before
+    before=$(primary_epoch)
+    measure_pause outages cause_outages "$1"
+    record "$side.pause.outages.failovers" $(($(primary_epoch) - before))
+}
+
 # The order lets each change go to a server that has not restarted, because a start begins a new binlog file.
 measure_changes() {
     local site=pauses next=n1
     start_site_servers "${pause_server_options[@]}"
     create_pause_tables
     adopt_site
+    site_control failover settings --max-per-hour 60 >/dev/null
     start_site_proxy
 
     prepare_change db1 db2 db3
@@ -108,6 +134,19 @@ measure_changes() {
         measure_pause primary_silent begin_silence db1
         kill_in_site db1
         end_silence
+
+        start_site_server db1 "${pause_server_options[@]}"
+        prepare_change db3 db1
+        next=$(site_leader)
+        measure_pause leader_silent silence_with_node db3 "$next"
+        kill_in_site db3
+        kill_in_site "$next"
+        end_silence
+
+        start_site_server db3 "${pause_server_options[@]}"
+        start_site_node "$next"
+        wait_for_health
+        measure_outages "$(site_primary)"
     fi
     end_site
 }
@@ -128,6 +167,7 @@ print_pauses() {
         IFS='|' read -r key title _ <<<"$change"
         row "$title" "pause.$key.seconds"
     done
+    row "$outage_count network outages of one second" pause.outages.seconds
 }
 
 pause_aims() {
@@ -136,4 +176,5 @@ pause_aims() {
         IFS='|' read -r key title limit <<<"$change"
         aim "pause with binlog files of $binlog_mb MB, s: $title" "$(value "today.pause.$key.seconds")" at_most "$limit"
     done
+    aim "failovers in $outage_count network outages of one second" "$(highest today.pause.outages.failovers)" at_most 0
 }

@@ -121,6 +121,8 @@ wait_for_health() {
 # site_primary: prints the name of the primary.
 site_primary() { site_control primary | cut -d ' ' -f 1; }
 
+primary_epoch() { [[ $(site_control servers list --output json || true) =~ \"epoch\":([0-9]+) ]] && echo "${BASH_REMATCH[1]}"; }
+
 # site_leader: prints the name of the leader.
 site_leader() { [[ $(site_control status --output json || true) =~ \"leader\":\"(n[123])\" ]] && echo "${BASH_REMATCH[1]}"; }
 
@@ -133,22 +135,26 @@ start_site_proxy() {
 
 # Silence
 
-silent_port=''
+silent_ports=''
 
-# silence_rules OPERATION: inserts or deletes the rules. They are for INPUT, because a sender gets an error for a packet that OUTPUT drops.
-silence_rules() {
-    local end
-    for end in --sport --dport; do iptables --wait "$1" INPUT --in-interface lo --protocol tcp "$end" "$silent_port" --jump DROP || return; done
-}
+# silence_rule OPERATION: inserts or deletes the rule. It is for INPUT, because a sender gets an error for a packet that OUTPUT drops.
+silence_rule() { iptables --wait "$1" INPUT --in-interface lo --protocol tcp --match multiport --ports "$silent_ports" --jump DROP; }
 
 can_silence() { iptables --wait --list-rules INPUT >/dev/null 2>&1; }
 
-# begin_silence SERVER, end_silence: drops all packets from and to the server's port, as if its machine had lost power.
+# begin_silence PLACE…, end_silence: drops all packets from and to these ports, as if their host had lost power.
 begin_silence() {
-    silent_port=$(port_of "$1")
-    silence_rules --insert
+    local place
+    for place in "$@"; do silent_ports+=${silent_ports:+,}$(port_of "$place"); done
+    silence_rule --insert
 }
 end_silence() {
-    [ -z "$silent_port" ] || silence_rules --delete || true
-    silent_port=
+    [ -z "$silent_ports" ] || silence_rule --delete || true
+    silent_ports=
+}
+
+# silence_with_node SERVER NODE: like begin_silence, for a host with both. The node is stopped, because its own connections have other ports.
+silence_with_node() {
+    begin_silence "$1" "$2" "$2.admin" "$2.peer"
+    kill -STOP "${site_pids[$site.$2]}"
 }

@@ -34,6 +34,34 @@ extension IntegrationTests {
             #expect(try await session.value == [["1"]])
         }
 
+        @Test("a silent host is noticed by its probes, also with the leader on it, but a stopped MySQL gets the whole time")
+        func primaryHost() async throws {
+            let site = try await Site.restored(leader: "n1")
+            func lastClosing() async throws -> Substring {
+                let lines = try await site.insist("history").split(separator: "\n")
+                return try #require(lines.last { $0.contains("no longer acknowledges") })
+            }
+            try await site.insist("failover", "settings", "--max-per-hour", "60")
+            let clients = site.failoverClients()
+            try await clients.write {
+                try await clients.nextCommit(after: .now)
+                try await site.silenceHost(of: "db1")
+                try await clients.nextCommit(after: .now, notAt: "db1")
+                try await site.revive("db1")
+                let next = try await site.settleServers()
+                let silent = try await lastClosing()
+                #expect(silent.contains("from db1: it was unresponsive, and its host was silent"))
+
+                site[next].signal(SIGSTOP)
+                try await clients.nextCommit(after: .now, notAt: next)
+                try await site.revive(next)
+                try await site.settleServers()
+                let stopped = try await lastClosing()
+                #expect(stopped.contains("from \(next): it was unresponsive for at least 3 s"))
+            }
+            try await site.expectAll(clients)
+        }
+
         @Test("a leader that stood still in the middle of a planned change cannot make the former primary writable")
         func pausedLeader() async throws {
             let site = try await Site.restored(leader: "n3")

@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test func `a crash needs refusals, the end of the dump, a candidate with everything, and no risk of a loss`() {
-        #expect(Self.next() == .change(.stopAcknowledging(.silence, hasCrashed: true)))
+        #expect(Self.next() == .change(.stopAcknowledging(.silence, symptom: .crash)))
         let waits = [
             Self.next(.never), Self.next(.unset), Self.next { $0.isDumpBroken = false }, Self.next { $0.isPrimaryRefusing = false },
             Self.next { $0.required = ServerSamples.set("db1:1-11") }, Self.next { $0.lossRisk = "it was off" },
@@ -76,8 +76,8 @@ import Testing
     @Test(arguments: [.usual, .never, .after(milliseconds: 50)] as [FailoverPolicy.RefusalTime])
     func `the time and a crash are stored`(time: FailoverPolicy.RefusalTime) throws {
         var settings = ServerSamples.settings { $0.failover.policy.refusalTime = time }
-        let isApplied = FailoverDecision.Change.stopAcknowledging(.silence, hasCrashed: true).apply(to: &settings, epoch: 1, at: 1)
-        #expect(isApplied && settings.failover.primary?.hasCrashed == true)
+        let isApplied = FailoverDecision.Change.stopAcknowledging(.silence, symptom: .crash).apply(to: &settings, epoch: 1, at: 1)
+        #expect(isApplied && settings.failover.primary?.symptom == .crash)
         let bytes = settings.encoded()
         #expect(try ClusterSettings(decoding: bytes.span.bytes) == settings)
     }

@@ -64,6 +64,28 @@ struct SilentHostTests {
         #expect(cluster.isUnreachable("db1") && cluster.quietSeconds(of: "db1") >= 10)
     }
 
+    @Test(arguments: [(1.0, false), (1.3, true)])
+    func `a node that has not reported since the primary's host became silent neither keeps the primary nor serves replicas`(
+        age: Double, isGone: Bool
+    ) {
+        var cluster = Self.cluster(silent: ["n1": ["db1"], "n2": ["db1"]]) { $0.mysql = "\(Self.node($0.name))" }
+        cluster.received[memberID(ClusterFixture.member("n3"))]?.at = cluster.now - .milliseconds(Int64(age * 1000))
+        #expect(!cluster.isUnreachable("db1") && cluster.sources.lost.isEmpty)
+        cluster.own.failover.silentHosts = ["db1": 1.2]
+        #expect(cluster.isUnreachable("db1") == isGone && cluster.sources.lost == (isGone ? [Self.node("n3")] : []))
+    }
+
+    @Test func `a node that is cut off stops sending clients to the primary when the others may have replaced a silent host`() {
+        func accepts(age: Double, late: Set<String>, probesHost: Bool = true) -> Bool {
+            let view = ServerSamples.overview { $0.failover.policy.probesHost = probesHost }.view
+            var check = HealthCheck(settings: view.settings, log: view.log, response: .init(facts: view["db1"].facts!, queriedAt: .now()))
+            (check.logAgeSeconds, check.allFacts, check.late) = (age, view.allFacts, late)
+            return check.reasonNotToWrite(to: "db1") == nil
+        }
+        #expect([1.4, 1.5, 3.9, 4].map { accepts(age: $0, late: ["db2"]) } == [true, false, false, true])
+        #expect(accepts(age: 2, late: []) && accepts(age: 2, late: ["db2"], probesHost: false))
+    }
+
     @Test func `the leader is a node that reaches most servers, then the one with the highest priority, then one in the primary's zone`() {
         func zones(_ report: inout ClusterReport) { report.zone = report.name == "n3" ? "east" : "west" }
         #expect(Self.cluster(zones).preferredLeader(primaryZone: "west") == nil)

@@ -12,6 +12,8 @@ struct ControlRules {
     let quietSeconds: Double
     /// The time since the first of the primary's last refusals.
     let refusedSeconds: Double
+    /// For how long the primary's host has really been unreachable since the nodes last heard from it.
+    let outageSeconds: Double
     /// The time since the last transaction of a primary that shuts down, while its dump runs.
     let drainSeconds: Double?
     let automaticChanges: [UInt64]
@@ -44,15 +46,18 @@ struct ControlRules {
             let isRest: Bool = if case .enableEvents = task { now <= primary.since + 60 } else { isReturning }
             if isRest, settings.maintenance.contains(where: { $0.server.isEmpty && $0.since <= primary.since }) { return nil }
             return isInMaintenance("") && primary.step == .open && !isFinishing ? "the cluster is in maintenance: \(task.name)" : nil
-        case .change(.stopAcknowledging(let cause, _, _, _, let hasCrashed)) where cause.isAutomatic:
+        case .change(.stopAcknowledging(let cause, _, _, _, let symptom)) where cause.isAutomatic:
             if isInMaintenance("") || isInMaintenance(primary.server) { return "the primary is replaced in maintenance" }
             if cause == .silence, let drainSeconds, drainSeconds < Double(settings.policy.detectSeconds) {
                 return "the primary is replaced in its shutdown, \(drainSeconds) s after its last transaction"
             }
-            if hasCrashed, refusedSeconds * 1000 < settings.policy.refusedMilliseconds.map({ Double($0) }) ?? .infinity {
+            if symptom == .crash, refusedSeconds * 1000 < settings.policy.refusedMilliseconds.map({ Double($0) }) ?? .infinity {
                 return "the primary is replaced after refusals for \(refusedSeconds) s"
             }
-            if cause == .silence, !hasCrashed, quietSeconds < Double(settings.policy.detectSeconds) {
+            if symptom == .silentHost, outageSeconds <= 1 || !settings.policy.probesHost {
+                return "the primary is replaced after an outage of \(outageSeconds) s"
+            }
+            if cause == .silence, symptom == nil, quietSeconds < Double(settings.policy.detectSeconds) {
                 return "the primary is replaced after \(quietSeconds) s"
             }
             let count = automaticChanges.count { $0 + 3600 > now }

@@ -31,7 +31,7 @@ extension FailoverSimulation {
         for name in last.keys where hasOldAccount { last[name]?.facts.accounts = accounts(at: name) }
         let primary = settings.failover.primary?.server ?? ""
         let witnesses = SimulatedWitnesses(
-            isSilent: isSilent(primary), isRefusing: isRefusing(primary),
+            isSilent: isSilent(primary), isRefusing: isRefusing(primary), isHostSilent: isHostSilent(primary),
             quietSeconds: sabotage == .ignoresDetectTime ? .infinity : quietSeconds,
             lossRisk: sabotage == .ignoresLossRisk ? nil : lossRisk,
             answeredAt: sabotage == .forgetsLastAnswer ? nil : answeredAt, sources: sources)
@@ -106,6 +106,7 @@ extension FailoverSimulation {
         let isDraining = isPulling && source?.isShuttingDown == true && refusedAt != nil
         let rules = ControlRules(
             settings: settings.failover, now: wallClock, quietSeconds: quietSeconds, refusedSeconds: seconds(since: refusedAt ?? now),
+            outageSeconds: Double(settings.failover.primary.flatMap { hosts[$0.server]?.outageTime } ?? 0) / 1e6,
             drainSeconds: isDraining ? seconds(since: lastArrival) : nil, automaticChanges: automaticChanges,
             isOpened: openedEpoch == epoch, view: view)
         if let violation = rules.violation(in: action) { fail(violation) }
@@ -155,7 +156,8 @@ extension FailoverSimulation {
             }
             simulation.ownStep = simulation.settings.failover.primary
             if case .stopAcknowledging = change { simulation.leakToReplica() }
-            if case .stopAcknowledging(_, _, _, _, true) = change { simulation.totals.crashes += 1 }
+            if case .stopAcknowledging(_, _, _, _, .crash?) = change { simulation.totals.crashes += 1 }
+            if case .stopAcknowledging(_, _, _, _, .silentHost?) = change { simulation.totals.silentHosts += 1 }
             if case .promote(let name) = change {
                 simulation.totals.changes += 1
                 simulation.givenUp.remove(name)
@@ -255,6 +257,7 @@ extension FailoverSimulation {
 struct SimulatedWitnesses: PrimaryWitnesses {
     var isSilent: Bool
     var isRefusing: Bool
+    var isHostSilent = false
     var quietSeconds: Double
     var lossRisk: String?
     var answeredAt: UInt64?
@@ -262,6 +265,7 @@ struct SimulatedWitnesses: PrimaryWitnesses {
 
     func isUnreachable(_ server: String) -> Bool { isSilent }
     func isRefusing(_ server: String) -> Bool { isRefusing }
+    func isHostSilent(_ server: String) -> Bool { isHostSilent }
     func quietSeconds(of server: String) -> Double { quietSeconds }
     func lossRisk(about primary: String, log: GTIDSet) -> String? { lossRisk }
     func timeOfLastResponse(of primary: String) -> UInt64? { answeredAt }

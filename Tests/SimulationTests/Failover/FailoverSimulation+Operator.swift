@@ -17,6 +17,7 @@ extension FailoverSimulation {
         commit(by: "ann") { settings in
             (settings.failover.policy.detectSeconds, settings.failover.policy.maxPerHour) = (detectSeconds, maxPerHour)
             (settings.failover.policy.crossesZones, settings.failover.policy.refusalTime) = (crossesZones, refusalTime)
+            if detectSeconds > 3 { settings.failover.policy.probesHost = false }
             for (var server, zone) in zip(settings.failover.servers, zones) {
                 server.zone = zone
                 settings.register(server, at: wallClock)

@@ -62,6 +62,7 @@ final class FailoverSimulation {
 
     /// What the nodes know about the servers.
     var ports: [String: ClosedPort] = [:]
+    var hosts: [String: SimulatedHost] = [:]
     var refusedSince: [String: UInt64] = [:]
     var answers: [String: ServerMonitor.Response] = [:]
     var lostNodes: Set<HostPort> = []
@@ -104,6 +105,9 @@ final class FailoverSimulation {
     /// Whether the run has the faults of ``causeRestoreOrUpgrade()``.
     let hasRestores: Bool
 
+    /// Whether the nodes probe the primary's host, and the run has the faults of ``causeSilence()``.
+    let probesHosts: Bool
+
     /// Whether the servers and nodes are in two regions.
     let hasRegions: Bool
     var membership = Membership(members: [Member(named: "n1", .voter)])
@@ -130,6 +134,8 @@ final class FailoverSimulation {
         var maintenances = 0
         var bypasses = 0
         var crashes = 0
+        /// Primaries that were replaced for a silent host.
+        var silentHosts = 0
         /// Requested moves of the votes, those that the leader gave up, and faults just during one.
         var moves = 0
         var movesGivenUp = 0
@@ -158,6 +164,7 @@ final class FailoverSimulation {
         comparesRows = sabotage.map { $0 == .forgetsFilter || $0 == .ignoresDifferences || $0 == .excludesDiffering } ?? (seed % 9 == 5)
         hasOldAccount = sabotage.map { $0 == .forgetsLogins } ?? (isUsual && seed % 100 == 99 && seed > 300)
         hasRegions = sabotage.map { $0 == .ignoresRegions || $0 == .forgetsMove } ?? RegionSeeds.contains(seed)
+        probesHosts = sabotage.map { $0 == .countsOwnPause || $0 == .ignoresStall } ?? Self.silenceSeeds.contains(seed)
         acceptedLoss = try! GTIDSet(parsing: sabotage == nil && seed % 7 < 2 ? "ffffffff-ffff-ffff-ffff-ffffffffffff:1-3" : "")
         random = SeededGenerator(seed: seed)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SimulatedServer.init)
@@ -177,11 +184,12 @@ final class FailoverSimulation {
         if chance(20) { wallSecond = 10_000 }
         // Some clusters still have a member of release 0.8.0, perhaps until some time in the run.
         settings.featureLevel = .oldestWritten
-        if chance(50) || hasLeaks || comparesRows || hasRegions || hasOldAccount || hasRestores {
+        if chance(50) || hasLeaks || comparesRows || hasRegions || hasOldAccount || hasRestores || probesHosts {
             settings.raiseFeatureLevel(to: .supported)
         } else if chance(50) {
             later(draw(0...Self.duration)) { $0.settings.raiseFeatureLevel(to: .supported) }
         }
+        if probesHosts { beginProbing() }
         if chance(80) { choosePolicy() } else { later(draw(0...Self.duration)) { $0.choosePolicy() } }
         if hasUnsyncedServer { relax(servers[0]) }
         if sabotage.map({ $0 == .holdsHarmless }) ?? (isUsual && seed.isMultiple(of: 4)) { flush() }
@@ -208,6 +216,7 @@ final class FailoverSimulation {
         for _ in 0..<3 where hasBypasses { later(draw(1_000_000...Self.duration)) { $0.bypass() } }
         at(Self.duration) { $0.heal() }
         while violation == nil, let (time, action) = queue.next() {
+            trackHosts(until: time)
             now = time
             action(self)
             checkReports()
@@ -390,10 +399,11 @@ final class FailoverSimulation {
             progress.record(facts, log: log, at: simulation.clock)
             simulation.answers[server.name] = ServerMonitor.Response(facts: facts, queriedAt: askedAt, progress: progress, hasTask: hasTask)
             simulation.lastSign[server.name] = simulation.now
+            simulation.hosts[server.name]?.recordContact(at: simulation.clock)
         }
     }
 
-    func isSilent(_ name: String) -> Bool { now > (lastSign[name] ?? 0) + Self.silence }
+    func isSilent(_ name: String) -> Bool { now > (lastSign[name] ?? 0) + Self.silence || isHostSilent(name) }
 
     func isRefusing(_ name: String) -> Bool {
         guard var port = ports[name], let time = settings.failover.policy.crashMilliseconds else { return false }

@@ -32,7 +32,8 @@ import Testing
         var totals = FailoverSimulation.Totals()
         var violations = 0
         var seedsOfRules: [String: [UInt64]] = [:]
-        let added = Self.first == 1 ? Self.rareSeeds + FailoverSimulation.restoreSeeds.prefix(Int(Self.count / 10)) : []
+        let special = [FailoverSimulation.restoreSeeds, FailoverSimulation.silenceSeeds].flatMap { $0.prefix(Int(Self.count / 10)) }
+        let added = Self.first == 1 ? Self.rareSeeds + special : []
         let seeds = Set(RegionSeeds.adding(to: Self.first..<Self.first + Self.count)).union(added).sorted()
         for seed in Self.seed.map({ [$0] }) ?? seeds where violations < 10 {
             let simulation = FailoverSimulation(seed: seed)
@@ -43,6 +44,7 @@ import Testing
             totals.undone += simulation.totals.undone
             totals.adoptions += simulation.totals.adoptions
             totals.crashes += simulation.totals.crashes
+            totals.silentHosts += simulation.totals.silentHosts
             totals.bypasses += simulation.totals.bypasses
             totals.maintenances += simulation.totals.maintenances
             totals.moves += simulation.totals.moves
@@ -62,8 +64,9 @@ import Testing
         print("\(totals.adoptions) adoptions, \(totals.maintenances) maintenances, \(totals.bypasses) bypasses, \(totals.crashes) crashes")
         print(
             "\(totals.moves) moves (\(totals.movesGivenUp) given up, \(totals.faultsInMoves) faults in them), "
-                + "\(totals.regionChanges) promotions in the other region")
+                + "\(totals.regionChanges) promotions in the other region, \(totals.silentHosts) silent hosts")
         guard Self.seed == nil else { return }
+        if seeds.count(where: FailoverSimulation.silenceSeeds.contains) >= 30 { #expect(totals.silentHosts > 0) }
         if seeds.count(where: RegionSeeds.contains) >= 30 {
             #expect(min(totals.movesGivenUp, totals.faultsInMoves, totals.regionChanges) > 0)
         }
