@@ -17,7 +17,7 @@
 // packet continues it.
 enum { packet_header_bytes = 4, max_packet_bytes = 0xffffff };
 enum { ok_byte = 0x00, null_byte = 0xfb, eof_byte = 0xfe, error_byte = 0xff };
-enum { com_query = 0x03, com_binlog_dump_gtid = 0x1e };
+enum { com_quit = 0x01, com_query = 0x03, com_binlog_dump_gtid = 0x1e };
 enum { client_protocol_41 = 1 << 9, client_ssl = 1 << 11, client_transactions = 1 << 13, client_secure_connection = 1 << 15, client_plugin_auth = 1 << 19 };
 
 struct connection {

@@ -1,7 +1,8 @@
-// Measures a way to a MySQL server: proxy-client PORT USER queries|result|hold COUNT
+// Measures a way to a MySQL server: proxy-client PORT USER queries|result|connect|hold COUNT
 //
 //   queries  runs COUNT statements that do nothing, and prints the median of their milliseconds
 //   result   reads a result of COUNT megabytes, and prints the megabytes a second
+//   connect  opens COUNT connections one after the other, runs a statement in each, and closes it
 //   hold     opens COUNT connections, runs a statement in each, prints a line, and waits until it is ended
 #include "connection.h"
 #include "quantiles.h"
@@ -38,6 +39,18 @@ static void time_result(struct connection *connection, long megabytes) {
     printf("%.1f\n", (double)megabytes / (now() - start));
 }
 
+static void connect_often(uint16_t port, const char *user, long count) {
+    for (long index = 0; index < count; index++) {
+        struct connection *connection = connect_to(port, user, false);
+        query(connection, "DO 1");
+        uint8_t quit[packet_header_bytes + 1] = {[packet_header_bytes] = com_quit};
+        connection->sequence = 0;
+        send_packet(connection, quit, 1);
+        close(connection->socket);
+        free(connection);
+    }
+}
+
 static void hold(uint16_t port, const char *user, long count) {
     for (long index = 0; index < count; index++) {
         struct connection *connection = connect_to(port, user, false);
@@ -57,10 +70,12 @@ int main(int count, char **arguments) {
         time_queries(connect_to(port, arguments[2], false), atol(arguments[4]));
     } else if (strcmp(job, "result") == 0) {
         time_result(connect_to(port, arguments[2], false), atol(arguments[4]));
+    } else if (strcmp(job, "connect") == 0) {
+        connect_often(port, arguments[2], atol(arguments[4]));
     } else if (strcmp(job, "hold") == 0) {
         hold(port, arguments[2], atol(arguments[4]));
     } else {
-        fputs("usage: proxy-client PORT USER queries|result|hold COUNT\n", stderr);
+        fputs("usage: proxy-client PORT USER queries|result|connect|hold COUNT\n", stderr);
         return 64;
     }
     return 0;

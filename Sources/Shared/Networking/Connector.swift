@@ -20,6 +20,8 @@ package struct Connector: Sendable {
     package var lookupTimeout: TimeAmount
     /// Whether the known addresses are used only after the lookup has failed or timed out. This is for checks of where a name leads now.
     package var waitsForLookup: Bool = false
+    /// For how long an answer serves further connections, unless one of them fails. A lookup costs more processor time than a connection.
+    package var maxAnswerAge: TimeAmount = .zero
     var resolver = NameResolver.shared
     fileprivate let options: @Sendable (ClientBootstrap) -> ClientBootstrap
 
@@ -80,6 +82,7 @@ private final class ConnectionAttempt<Value: Sendable>: @unchecked Sendable {  /
 
     func begin(at address: SocketAddress?) {
         if let address { return connect(to: [address]) }
+        if let recent = connector.resolver.recentAddresses(of: host.host, maxAge: connector.maxAnswerAge) { return connect(to: recent) }
         let request = connector.resolver.request(host.host) { answer in self.loop.execute { self.take(answer) } }
         self.request = request
         let waits = request.known.isEmpty || request.isChanging || connector.waitsForLookup
@@ -113,25 +116,34 @@ private final class ConnectionAttempt<Value: Sendable>: @unchecked Sendable {  /
 
     private func connect(to addresses: [SocketAddress]) {
         state = .connecting(addresses)
-        // NIO tries the next address if one fails, or is silent for 250 ms.
-        connector.options(ClientBootstrap(group: loop)).connectTimeout(connector.timeout)
-            .resolver(GivenAddresses(addresses: addresses, loop: loop))
-            .connect(host: host.host, port: Int(host.port))
-            .whenComplete { result in
-                guard case .connecting(addresses) = self.state else {
-                    if case .success(let channel) = result { channel.close(promise: nil) }
-                    return
-                }
-                switch result {
-                case .success(let channel): self.use(channel)
-                case .failure(let error): self.fail(self.lookupFailure.map { KnownAddressError(lookup: $0, connection: error) } ?? error)
-                }
+        openChannel(to: addresses).whenComplete { result in
+            guard case .connecting(addresses) = self.state else {
+                if case .success(let channel) = result { channel.close(promise: nil) }
+                return
             }
+            switch result {
+            case .success(let channel): self.use(channel)
+            case .failure(let error):
+                self.connector.resolver.expire(self.host.host)
+                self.fail(self.lookupFailure.map { KnownAddressError(lookup: $0, connection: error) } ?? error)
+            }
+        }
+    }
+
+    private func openChannel(to addresses: [SocketAddress]) -> EventLoopFuture<any Channel> {
+        let bootstrap = connector.options(ClientBootstrap(group: loop)).connectTimeout(connector.timeout)
+        // The usual case needs none of the tasks and timers for choosing an address.
+        if addresses.count == 1, var address = addresses.first {
+            address.port = Int(host.port)
+            return bootstrap.connect(to: address)
+        }
+        // NIO tries the next address if one fails, or is silent for 250 ms.
+        return bootstrap.resolver(GivenAddresses(addresses: addresses, loop: loop)).connect(host: host.host, port: Int(host.port))
     }
 
     private func use(_ channel: any Channel) {
         state = .connected(channel)
-        channel.closeFuture.whenComplete { _ in self.end() }
+        if request != nil { channel.closeFuture.whenComplete { _ in self.end() } }
         do { promise.succeed(try prepare(channel)) } catch {
             channel.close(promise: nil)
             fail(error)

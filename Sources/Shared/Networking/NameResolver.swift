@@ -28,6 +28,8 @@ package final class NameResolver: Sendable {
         var known: [SocketAddress] = []
         var isChanging = false
         var began = NIODeadline.now()
+        /// When the known addresses came; nil if they must not be used without a lookup.
+        var answered: NIODeadline?
         /// Nil if no lookup is under way.
         var waiting: [UInt64: @Sendable (Answer) -> Void]?
     }
@@ -58,6 +60,17 @@ package final class NameResolver: Sendable {
         let answer = await withCheckedContinuation { continuation in _ = request(host) { continuation.resume(returning: $0) } }
         return try answer.get().first?.ipAddress ?? host
     }
+
+    /// The addresses in the last answer, if that is younger than `maxAge`. This begins no lookup.
+    func recentAddresses(of name: String, maxAge: TimeAmount) -> [SocketAddress]? {
+        state.withLock { state in
+            guard let entry = state.entries[name], let answered = entry.answered, .now() - answered < maxAge else { return nil }
+            return entry.known
+        }
+    }
+
+    /// Lets the next connection look the name up again.
+    func expire(_ name: String) { state.withLock { $0.entries[name]?.answered = nil } }
 
     /// Begins a lookup, unless one is under way for the name.
     ///
@@ -98,9 +111,9 @@ package final class NameResolver: Sendable {
             switch answer {
             case .success(let addresses):
                 entry.isChanging = !entry.known.isEmpty && Set(addresses) != Set(entry.known) && .now() - entry.began > Self.lateTime
-                entry.known = addresses
+                (entry.known, entry.answered) = (addresses, .now())
             // The addresses may belong to somebody else now.
-            case .failure(.unknownName): entry.known = []
+            case .failure(.unknownName): (entry.known, entry.answered) = ([], nil)
             case .failure: break
             }
             state.entries[name] = entry

@@ -8,8 +8,8 @@ import Networking
 struct ClientPort: Sendable {
     /// With the port that the kernel has chosen, if that was 0.
     let address: HostPort
-    private let channel: any Channel
-    private let group: any EventLoopGroup
+    /// The same socket, once for each thread.
+    private let channels: [any Channel]
 
     /// Begins to listen.
     ///
@@ -19,29 +19,43 @@ struct ClientPort: Sendable {
         _ address: HostPort, for kind: ClientKind, _ switchboard: Switchboard, from sockets: inout ListeningSockets, wait: TimeAmount,
         on group: any EventLoopGroup
     ) async throws(ToolError) {
-        self.group = group
-        let bootstrap = ServerBootstrap(group: group)
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelOption(.socketOption(.so_keepalive), value: 1)
-            .childChannelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: ForwardedConnection.keepaliveSeconds)
-            .childChannelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: ForwardedConnection.keepaliveSeconds)
-            .childChannelOption(.tcpOption(.init(rawValue: TCP_KEEPCNT)), value: ForwardedConnection.keepaliveProbes)
-            .childChannelOption(.allowRemoteHalfClosure, value: true)
-            .childChannelOption(.maxMessagesPerRead, value: 1)
-            .childChannelOption(.recvAllocator, value: ConnectionEnd.allocator)
-            .childChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try ForwardedConnection.serve(channel, as: kind, switchboard, wait: wait) }
-            }
+        let turns = AcceptTurns()
+        var channels: [any Channel] = []
         do {
             let descriptor = try sockets.take(try await Self.resolve(address))
-            channel = try await bootstrap.withBoundSocket(descriptor).get()
+            defer { Glibc.close(descriptor) }
+            for (index, loop) in group.makeIterator().enumerated() {
+                let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0)
+                guard copy >= 0 else { throw IOError(errnoCode: errno, reason: "fcntl") }
+                let bootstrap = Self.bootstrap(on: loop).childChannelInitializer { channel in
+                    turns.count(channel, at: index)
+                    return loop.makeCompletedFuture { try ForwardedConnection.serve(channel, as: kind, switchboard, wait: wait) }
+                }
+                channels.append(try await bootstrap.withBoundSocket(copy).get())
+            }
             // The library has shortened the queue to its own default.
             _ = listen(descriptor, ListeningSockets.backlog)
         } catch {
             let option = kind == .writer ? "--writers" : "--readers"
             throw ToolError(.failure, "\(option) \(address) cannot be used: \(ConnectionReason.describe(error))")
         }
-        self.address = HostPort(host: address.host, port: channel.localAddress?.port.map(UInt16.init) ?? address.port)
+        self.channels = channels
+        self.address = HostPort(host: address.host, port: channels.first?.localAddress?.port.map(UInt16.init) ?? address.port)
+        turns.begin(with: channels)
+    }
+
+    private static func bootstrap(on loop: any EventLoop) -> ServerBootstrap {
+        // Accepted sockets inherit the kernel's options from the listening one.
+        ServerBootstrap(group: loop)
+            .serverChannelOption(.autoRead, value: false)
+            .serverChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .serverChannelOption(.socketOption(.so_keepalive), value: 1)
+            .serverChannelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: ForwardedConnection.keepaliveSeconds)
+            .serverChannelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: ForwardedConnection.keepaliveSeconds)
+            .serverChannelOption(.tcpOption(.init(rawValue: TCP_KEEPCNT)), value: ForwardedConnection.keepaliveProbes)
+            .childChannelOption(.allowRemoteHalfClosure, value: true)
+            .childChannelOption(.maxMessagesPerRead, value: 1)
+            .childChannelOption(.recvAllocator, value: ConnectionEnd.allocator)
     }
 
     /// - Throws: an error for ``ConnectionReason/describe(_:)``.
@@ -51,9 +65,10 @@ struct ClientPort: Sendable {
 
     /// Stops accepting. The clients stay connected, and the switchboard has all of them afterwards.
     func close() async {
-        try? await channel.setOption(.autoRead, value: false).get()
-        // The library drops a client that it is still setting up when the port closes. That takes three tasks, which follow each other.
-        for _ in 0..<3 { for loop in Array(group.makeIterator()) { try? await loop.submit {}.get() } }
-        try? await channel.close()
+        for channel in channels {
+            try? await channel.close()
+            // The library activates an accepted client in a task of its own.
+            try? await channel.eventLoop.submit {}.get()
+        }
     }
 }

@@ -25,6 +25,8 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
     private static let connectTimeout = TimeAmount.seconds(2)
     /// The kernel of a server that stands still accepts connections. The primary gets longer if the client may wait longer.
     private static let greetingTimeout = TimeAmount.seconds(5)
+    /// New connections follow a name's new address after this time, or at once if the old address fails.
+    private static let maxAnswerAge = TimeAmount.seconds(1)
     private static let retryInterval = TimeAmount.milliseconds(100)
     /// After one side has closed, the other one has this long to read the rest and to close, too.
     private static let halfClosedTimeout = TimeAmount.seconds(30)
@@ -141,7 +143,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
         // The kernel does not ask a peer that owes an acknowledgement, and no step in the log cuts the connections of a silent replica. Writers
         // have no such limit, because it would also end a large statement that the primary does not read while it waits for a lock.
         let sendTimeout = kind == .reader ? Self.keepaliveSeconds * (Self.keepaliveProbes + 1) * 1000 : 0
-        let connector = Connector(timeout: Self.connectTimeout, lookupTimeout: Self.connectTimeout) {
+        var connector = Connector(timeout: Self.connectTimeout, lookupTimeout: Self.connectTimeout) {
             $0.channelOption(.tcpOption(.tcp_nodelay), value: 1)
                 .channelOption(.socketOption(.so_keepalive), value: 1)
                 .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: Self.keepaliveSeconds)
@@ -152,6 +154,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
                 .channelOption(.maxMessagesPerRead, value: 1)
                 .channelOption(.recvAllocator, value: ConnectionEnd.allocator)
         }
+        connector.maxAnswerAge = Self.maxAnswerAge
         let attempt = attempt
         connector.connect(to: host, on: loop) { [self] channel in
             guard attempt == self.attempt else { return channel.close(promise: nil) }
