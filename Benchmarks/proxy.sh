@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 
 queries_of_turn=2000
+connections_of_turn=300
 result_megabytes=200 # in each turn
 
 # start_haproxy: with the configuration that Kingbus prints, and this site's ports.
@@ -25,12 +26,47 @@ measure_proxy_turn() {
     record_turn "$(proxy_key "$1").query_ms" "$milliseconds" "$(proxy_key "$1").megabytes_per_second" "$speed"
 }
 
+# open_connections WAY COUNT: logs in, runs a statement and logs out, so many times. It needs the program proxy-client, and the user bench.
+open_connections() { "$folder/proxy-client" "$(port_of "$1")" bench connect "$2"; }
+
+# name_primary HOST: registers db1 with this name or address, and waits for the proxy. HAProxy keeps the address that it has.
+name_primary() {
+    local address
+    address=$1:$(port_of db1)
+    site_control servers add db1 "mysql://root@$address?ssl-mode=disabled" --priority 100 --yes >/dev/null
+    wait_for 60 "the proxy to use $address" proxy_uses "$address"
+}
+
+# proxy_uses ADDRESS: whether the proxy has last logged this address for the primary.
+proxy_uses() { [[ $(grep 'the primary is' "$folder/$site-proxy.log" | tail -n 1) == *" at $1,"* ]]; }
+
+# measure_new_connections: records one run of the processor time for a new connection, at a site with the proxy and HAProxy. The keys are
+# {today,haproxy}.proxy.connection.{address,name}_ms: the primary is registered with its address, or with a host name.
+measure_new_connections() {
+    local host turn way ways
+    for host in name:localhost address:127.0.0.1; do
+        name_primary "${host#*:}"
+        ways=(proxy haproxy)
+        for ((turn = 0; turn < turns; turn++)); do
+            for way in "${ways[@]}"; do
+                begin_usage connections "${site_pids[$site.$way]}"
+                open_connections "$way" "$connections_of_turn"
+                end_usage connections "$connections_of_turn"
+                record_turn "$(proxy_key "$way").connection.${host%:*}_ms" "$processor_ms"
+            done
+            ways=("${ways[1]}" "${ways[0]}")
+        done
+    done
+    end_turns
+}
+
 # has_sessions COUNT: whether the user bench has this many at the primary.
 has_sessions() { [ "$(site_sql db1 "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'bench'")" -eq "$1" ]; }
 
 # measure_proxy_memory WAY: records the whole resident memory of its process.
 measure_proxy_memory() {
     local client
+    wait_for 120 "the earlier connections to end" has_sessions 0
     : >"$folder/held"
     "$folder/proxy-client" "$(port_of "$1")" bench hold "$connections" >>"$folder/held" 2>"$folder/proxy-client.log" &
     client=$!
@@ -55,6 +91,7 @@ measure_proxy() {
             for index in "${!ways[@]}"; do measure_proxy_turn "${ways[(index + turn) % ${#ways[@]}]}"; done
         done
         end_turns
+        measure_new_connections
         for index in proxy haproxy; do measure_proxy_memory $index; done
         note "a query: $(latest today.proxy.query_ms) ms, and $(latest haproxy.proxy.query_ms) ms through HAProxy"
     done
@@ -67,6 +104,8 @@ print_proxy() {
     plain_row "  without a proxy" primary.proxy.query_ms
     row "a result of $result_megabytes MB, MB a second" proxy.megabytes_per_second haproxy.proxy.megabytes_per_second
     plain_row "  without a proxy" primary.proxy.megabytes_per_second
+    row "processor time for a new connection, ms" proxy.connection.address_ms haproxy.proxy.connection.address_ms
+    row "  to a server with a host name" proxy.connection.name_ms haproxy.proxy.connection.name_ms
     row "memory with $connections connections, MB" proxy.memory_mb haproxy.proxy.memory_mb
 }
 
@@ -74,5 +113,8 @@ proxy_aims() {
     aim "time of a query through the proxy, divided by that through HAProxy" "$(ratio {today,haproxy}.proxy.query_ms)" at_most 1.1
     aim "speed of a large result through the proxy, divided by that through HAProxy" "$(ratio {today,haproxy}.proxy.megabytes_per_second)" \
         at_least 0.8
+    aim "processor time of the proxy for a new connection, divided by that of HAProxy" \
+        "$(ratio {today,haproxy}.proxy.connection.address_ms)" at_most 1.3
+    aim "the same if the server has a host name" "$(ratio {today,haproxy}.proxy.connection.name_ms)" at_most 1.3
     aim "memory of the proxy with $connections connections, MB" "$(value today.proxy.memory_mb)" at_most 100
 }

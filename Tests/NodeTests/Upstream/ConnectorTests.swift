@@ -148,6 +148,24 @@ import Testing
         }
     }
 
+    @Test func `a recent answer serves further connections, until one of them fails or it is too old`() async throws {
+        try await withServers { port in
+            func next(at port: UInt16, maxAge: TimeAmount = .hours(1)) async -> String? {
+                await outcome(connect("db", port) { ($0.maxAnswerAge, $0.waitsForLookup) = (maxAge, true) })
+            }
+            for address in ["127.0.0.1", "127.0.0.3", "127.0.0.2"] { names.answer("db", address) }
+            for _ in 1...3 { #expect(await next(at: port) == "127.0.0.1") }
+            #expect(names.lookups == ["db"])
+            #expect(await next(at: port, maxAge: .nanoseconds(1)) == "connection refused")
+            #expect(await next(at: port) == "127.0.0.2")
+
+            names.answer("db", with: .failure(.unknownName))
+            names.answer("db", "127.0.0.1")
+            #expect(await next(at: port, maxAge: .zero) == "unknown host name")
+            #expect(await next(at: port) == "127.0.0.1")
+        }
+    }
+
     @Test func `the number of threads is limited`() async throws {
         let hanging = (0..<NameResolver.maxNames).map { "n\($0)" }
         for name in hanging { _ = connector.resolver.request(name) { _ in } }
