@@ -25,7 +25,7 @@ struct ApplyCommand: CtlCommand {
               failover: auto
 
             A password is left unchanged if its password-file is missing, or contains a password that the cluster has already replaced. \
-            For --dry-run, the read token is sufficient.
+            For --dry-run, the read token is sufficient, except for a move.
 
             If no server is registered and the cluster reads from a primary that is not in the file, the listed servers take over from it. \
             That primary must be read-only by then; until it is, --dry-run with the admin token lists all obstacles. \

@@ -90,6 +90,7 @@ extension IntegrationTests {
             let file = site.way.folder.text("shop/shop.yaml").split(separator: "\n").filter { !$0.contains("db3:") }
             _ = try site.way.folder.write(file.joined(separator: "\n") + "\n", to: "shop/shop.yaml")
             #expect(try await site.follow("--dry-run", expecting: 2).contains("db1: install the plugin rpl_semi_sync_source"))
+            try await Self.expectUncheckedDryRuns(at: site)
 
             let ready = try await Self.state(of: site)
             let early = try await site.way.control(["apply", "shop/shop.yaml", "--yes"])
@@ -128,6 +129,19 @@ extension IntegrationTests {
             let lines = printed.split(separator: "\n").filter { $0.hasPrefix("obstacle: ") }
             #expect(lines.count == texts.count, "\(printed)")
             for text in texts { #expect(lines.contains { $0.contains(text) }, "\(text): \(printed)") }
+        }
+
+        /// Expects that a dry run which cannot log in at the servers does not look like one without obstacles.
+        private static func expectUncheckedDryRuns(at site: MoveSite) async throws {
+            let (dryRun, folder) = (["apply", "shop/shop.yaml", "--dry-run"], site.way.folder)
+            let reading = try await site.way.control(dryRun + ["--token-file", "shop/read-token"])
+            try FileManager.default.moveItem(atPath: folder.path("shop/kingbus.password"), toPath: folder.path("password"))
+            let lacking = try await site.way.control(dryRun)
+            try FileManager.default.moveItem(atPath: folder.path("password"), toPath: folder.path("shop/kingbus.password"))
+            for (result, reason) in [(reading, "the read token is not sufficient"), (lacking, "kingbus.password does not exist")] {
+                #expect(result.status == .code(1), "\(result.text)\(result.errors)")
+                #expect(result.errors.contains("was not checked for obstacles") && result.errors.contains(reason), "\(result.errors)")
+            }
         }
 
         /// Runs statements at a read-only server, without a binlog.

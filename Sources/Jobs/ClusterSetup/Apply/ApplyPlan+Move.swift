@@ -12,8 +12,8 @@ extension ApplyPlan {
 
     /// Call this only if no server is registered.
     ///
-    /// - Returns: false if this is not a move, because the cluster has no upstream or the file lists it; also if a dry run cannot log in.
-    /// - Throws: if this is not a dry run, and the outside primary accepts writes.
+    /// - Returns: false if this is not a move, because the cluster has no upstream or the file lists it.
+    /// - Throws: if a dry run cannot log in; or if this is not a dry run, and the outside primary accepts writes.
     mutating func planMove(to wanted: [(addition: ServerAddition, passwordFile: String?)]) async throws(ToolError) -> Bool {
         guard isUpgraded, !wanted.isEmpty, let host = status.upstream.host else { return false }
         let source = "\(HostPort(host: host, port: status.upstream.port ?? MySQLURL.defaultPort))"
@@ -27,8 +27,11 @@ extension ApplyPlan {
             let path = passwordFile ?? file.access.passwordFile
             let password = try await password(in: path, of: url.user, at: addition.name, isNeeded: true)
             guard mayChange, path == nil || password != nil else {
-                warnings.append("the move from \(source) was NOT checked for obstacles; that needs the admin token and the password-file")
-                return false
+                throw ToolError(
+                    .failure,
+                    "the move from \(source) was not checked for obstacles: "
+                        + (mayChange ? "\(path ?? "") does not exist" : "the read token is not sufficient"),
+                    hint: "repeat the dry run with the admin token and the password-file")
             }
             (addition.url, addition.password) = (url.withoutPassword, password?.text)
             let join = ServerJoin(addition: addition, client: client, report: report, replicationTLS: replicationTLS, isMovingIn: true)
