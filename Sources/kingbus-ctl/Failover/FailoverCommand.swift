@@ -45,7 +45,8 @@ struct FailoverCommand: AsyncParsableCommand {
 
             With --region-lost, the region of the server in --to continues without the other one. The command takes the newest data of \
             that region's nodes, the servers and the archive, shows what may be lost, and asks. Without a terminal, it requires --yes. If \
-            the other region shows a sign of life, it also requires --force, which stops that region.
+            the other region shows a sign of life, it also requires --force, which stops that region. If the archive cannot be \
+            read, --yes requires --force, too.
 
             The command waits until the new primary accepts writes. Ctrl-C ends only the wait: a change that has started continues. \
             If the specified server is already the primary, nothing changes.

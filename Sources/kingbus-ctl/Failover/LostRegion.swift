@@ -75,10 +75,21 @@ struct LostRegion {
     // MARK: - The question
 
     /// The error if the plan needs `--force`, and the command lacks it.
-    func refusal(of plan: RecoveryPlan) -> ToolError? {
-        guard !plan.signsOfLife.isEmpty, request.force != true else { return nil }
-        let (message, hint) = plan.refusal(isRecovered: node.answer.stage == .recovered)
-        return ToolError(.failure, message, hint: hint, apiCode: .regionRuns)
+    ///
+    /// `--yes` is given before the plan is known, so it cannot accept an unreadable archive. An answer to the question can: the archive is often
+    /// lost with its region, and `--force` would also overrule a sign of life.
+    ///
+    /// - Parameter isConfirmed: whether the command has `--yes`.
+    func refusal(of plan: RecoveryPlan, isConfirmed: Bool) -> ToolError? {
+        guard request.force != true else { return nil }
+        guard plan.signsOfLife.isEmpty else {
+            let (message, hint) = plan.refusal(isRecovered: node.answer.stage == .recovered)
+            return ToolError(.failure, message, hint: hint, apiCode: .regionRuns)
+        }
+        guard isConfirmed, let problem = plan.archiveProblem else { return nil }
+        return ToolError(
+            .failure, "nothing was changed: \(problem)",
+            hint: "make the archive readable for \(node.answer.node); to continue without it, omit --yes and confirm, or add --force")
     }
 
     /// What the region has.
@@ -143,10 +154,11 @@ extension FailoverCommand.Now {
             }
             let text = region.text(of: plan)
             if options.dryRun { try print(result: plan) { text } } else { dialogue.show(text: text) }
-            if let refusal = region.refusal(of: plan) { throw refusal }
+            if let refusal = region.refusal(of: plan, isConfirmed: options.yes) { throw refusal }
             guard !options.dryRun else { return .success }
             _ = try dialogue.allows(
                 "Gives up region \(plan.lostRegion), and makes \(server) the primary. The application loses all later commits of that region"
+                    + (plan.archiveProblem == nil ? "" : ", even those in the archive")
             )
             if begin == nil || dialogue.asks { begin = .now }
             if try await region.recover(until: (begin ?? .now) + timeout, report: reportProgress) { break }

@@ -40,6 +40,27 @@ extension IntegrationTests {
             withExtendedLifetime(place) {}
         }
 
+        @Test("--yes does not give up the commits of an archive that cannot be read")
+        func unreadableArchive() async throws {
+            let place = try ArchivePlace()
+            let path = try #require(place.path)
+            try await RegionSite.run(more: "archive: {url: '\(place.url)', interval: 1s}\n") { site in
+                try await site.cutOffEast()
+                let archived = Set(site.clients.reported.keys)
+                try await site.succeed("wait", "--gtid", try await site["db1"].executedGTIDSet(), "--for", "archive", from: site.east)
+                await site.kill(site.east)
+                try FileManager.default.moveItem(atPath: path, toPath: path + ".away")
+                try await site.expectRefusal(toTakeOverAt: "db3", with: ["--yes"], naming: "make the archive readable")
+                try FileManager.default.moveItem(atPath: path + ".away", toPath: path)
+                // The last upload may still count as a sign of life.
+                try await site.takeOver(at: "db3", isForced: true)
+                let lost = try await site.clients.missing(at: site["db3"])
+                try #require(lost.isDisjoint(with: archived))
+                site.clients.abandon(lost)
+            }
+            withExtendedLifetime(place) {}
+        }
+
         @Test("east boots, and a restarted proxy reaches both regions: it stays in west, and its request stops east")
         func proxyBetween() async throws {
             try await RegionSite.run { site in
