@@ -283,6 +283,8 @@ struct BinlogInspect: ParsableCommand {
         if follow {
             options.follows = true
             _ = FollowWatch(options.stopper)
+        } else if format != .json, logLevel.includes(.notice) {
+            TerminalLine.showElapsedTime(of: "binlog-inspect")
         }
         options.print = PrintOptions(
             format: history == nil || format != .text ? format.options : .history, rows: try rowFilter(), limit: limit,

@@ -16,6 +16,7 @@ extension Flashback {
     func run() throws {
         signal(SIGPIPE, SIG_IGN)
         var job = try job()
+        if format != .json, logLevel.includes(.notice) { TerminalLine.showElapsedTime(of: "flashback") }
         if let warning = filter.timeZoneWarning { job.logLine(.warning, warning) }
         let times = try filter.times()
         let code: ExitCode

@@ -59,6 +59,7 @@ enum Main {
         let typed = TypedCommand(arguments)
         do {
             var command = try typed.parsed()
+            typed.showElapsedTime(of: command)
             try await command.perform()
         } catch { typed.end(with: error) }
     }

@@ -60,6 +60,12 @@ struct TypedCommand {
         }
     }
 
+    /// Shows on a terminal that the parsed command still runs, unless its options forbid that.
+    func showElapsedTime(of command: any ParsableCommand) {
+        if let command = command as? any ReportingCommand, command.runsUntilStopped || !command.connection.showsProgress { return }
+        TerminalLine.showElapsedTime(of: (["kingbus-ctl"] + words).joined(separator: " "))
+    }
+
     private var asksForFailoverHelp: Bool {
         arguments.suffix(2) == ["help", "failover"] && words.isEmpty
             || words == ["failover"] && (arguments.contains("--help") || arguments.contains("-h"))

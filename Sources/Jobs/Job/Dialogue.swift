@@ -18,15 +18,11 @@ package struct Dialogue: Sendable {
         /// Those of the process. Nothing stays in a buffer, because the process may be killed later.
         package static let standard: Streams = Streams(
             output: { text in
-                TerminalLine.clear()
                 fflush(nil)
                 StandardStreams.write(Array(text.utf8))
             },
-            error: { text in
-                TerminalLine.clear()
-                writeToStandardError(text)
-            }, readLine: { Swift.readLine() }, hasTerminal: { StandardStreams.hasTerminal },
-            isInBackground: { StandardStreams.isInBackground })
+            error: { writeToStandardError($0) }, readLine: { TerminalLine.suspendedForInput { Swift.readLine() } },
+            hasTerminal: { StandardStreams.hasTerminal }, isInBackground: { StandardStreams.isInBackground })
     }
 
     /// The program's name, at the beginning of each log line.
@@ -84,7 +80,7 @@ package struct Dialogue: Sendable {
     package func report(_ message: String) { log(.notice, message) }
 
     private func log(_ level: LogLevel, _ message: String) {
-        if LogLevel.allCases.drop(while: { $0 != logLevel }).contains(level) {
+        if logLevel.includes(level) {
             streams.error("\(tool): \(UsageText.ofProcess.withoutPasswords(message).onOneLine)\n")
         }
     }

@@ -38,14 +38,15 @@ package struct LogBackup: Sendable {
 
     /// Makes the copy, or brings it up to date.
     ///
+    /// - Parameter progress: gets the number of further bytes that were copied, or that the copy has already.
     /// - Throws: ``LogError`` if the source is not a node's data directory, the target has other files, or one of them cannot be used.
-    package func update() throws(LogError) -> Result {
+    package func update(progress: (Int) -> Void = { _ in }) throws(LogError) -> Result {
         try prepare()
         var copiedBytes: UInt64 = 0
         var attempt = 1
         while true {
             do throws(LogError) {
-                try copy(&copiedBytes)
+                try copy(&copiedBytes, progress)
                 let recovered = try StoredLog(directory: target.path, fileSystem: fileSystem).recovered()
                 return Result(copiedBytes: copiedBytes, recovered: recovered)
             } catch {
@@ -77,7 +78,7 @@ package struct LogBackup: Sendable {
         if try fileSystem.createDirectory(target.segments) { try fileSystem.syncDirectory(target.path) }
     }
 
-    private func copy(_ copiedBytes: inout UInt64) throws(LogError) {
+    private func copy(_ copiedBytes: inout UInt64, _ progress: (Int) -> Void) throws(LogError) {
         for name in try fileSystem.list(target.segments) where name.hasSuffix(Self.draftSuffix) {
             try fileSystem.unlink("\(target.segments)/\(name)")
         }
@@ -95,9 +96,12 @@ package struct LogBackup: Sendable {
             let file = decrypts ? plain : try fileSystem.open(segment.path, .read)
             let byteCount = try file.size()
             let fingerprint = try EncryptionHeader.read(file).fingerprint
-            if let next, try isCopied(segment, byteCount, fingerprint, before: next) { continue }
+            if let next, try isCopied(segment, byteCount, fingerprint, before: next) {
+                progress(Int(byteCount))
+                continue
+            }
             if fingerprint != nil { try MemberIdentity.markEncrypted(in: target, fileSystem) }
-            try copy(file, byteCount, to: target.segment(segment.firstIndex))
+            try copy(file, byteCount, to: target.segment(segment.firstIndex), progress)
             copiedBytes += byteCount
         }
         // Old files are removed after the new ones were copied, because the last new file records that the old ones were purged. They are removed in
@@ -133,7 +137,7 @@ package struct LogBackup: Sendable {
     }
 
     /// Copies a file up to a size. The copy gets its name when it is durable.
-    private func copy(_ file: any File, _ byteCount: UInt64, to path: String) throws(LogError) {
+    private func copy(_ file: any File, _ byteCount: UInt64, to path: String, _ progress: (Int) -> Void) throws(LogError) {
         let draft = path + Self.draftSuffix
         let copy = try fileSystem.open(draft, .create)
         var offset: UInt64 = 0
@@ -146,6 +150,7 @@ package struct LogBackup: Sendable {
             }
             try copy.writeFully(bytes, at: offset)
             offset += UInt64(bytes.count)
+            progress(bytes.count)
         }
         try copy.syncWithMetadata()
         try fileSystem.rename(draft, to: path)

@@ -70,6 +70,12 @@ package struct OutputFile: ~Copyable {
     }
 
     package mutating func write(_ bytes: RawSpan) throws(ToolError) {
+        let last = descriptor == STDOUT_FILENO ? bytes.withUnsafeBytes { $0.last } : nil
+        try TerminalLine.suspended(forOutputEndingWith: last) { () throws(ToolError) in try writeAll(bytes) }
+        count += UInt64(bytes.byteCount)
+    }
+
+    private func writeAll(_ bytes: RawSpan) throws(ToolError) {
         var written = 0
         while written < bytes.byteCount {
             let result = bytes.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress?.advanced(by: written), $0.count - written) }
@@ -81,7 +87,6 @@ package struct OutputFile: ~Copyable {
                 throw Self.systemError("cannot be written", path ?? "stdout")
             }
         }
-        count += UInt64(written)
     }
 
     /// Syncs the file to disk, and gives it its name.

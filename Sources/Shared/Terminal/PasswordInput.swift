@@ -34,7 +34,9 @@ package enum PasswordInput {
     ///
     /// ^C, ^\, SIGINT, SIGTERM and SIGHUP end the question, unless they are blocked. The terminal gets its former settings back before the
     /// signal is raised.
-    package static func ask(_ prompt: String) -> SecretBytes? {
+    package static func ask(_ prompt: String) -> SecretBytes? { TerminalLine.suspendedForInput { askSilently(prompt) } }
+
+    private static func askSilently(_ prompt: String) -> SecretBytes? {
         var settings = termios()
         guard isatty(STDIN_FILENO) == 1, tcgetattr(STDIN_FILENO, &settings) == 0 else { return nil }
         let terminal = ttyname(STDIN_FILENO).map { open($0, O_WRONLY | O_NOCTTY | O_CLOEXEC) } ?? -1

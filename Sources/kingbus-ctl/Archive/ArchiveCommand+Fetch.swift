@@ -158,7 +158,12 @@ extension ArchiveCommand {
                 if byteCount == segment.byteCount { return FetchedFile(path: path, bytes: byteCount, downloaded: false) }
             }
             var output = try OutputFile(path: path, mode: 0o640)
-            _ = try segment.readChecked { bytes throws(ToolError) in try output.write(bytes) }
+            let meter = connection.meter("downloading", of: segment.byteCount)
+            defer { meter?.end() }
+            _ = try segment.readChecked { bytes throws(ToolError) in
+                try output.write(bytes)
+                meter?.add(bytes.byteCount)
+            }
             try output.finish()
             return FetchedFile(path: path, bytes: segment.byteCount, downloaded: true)
         }

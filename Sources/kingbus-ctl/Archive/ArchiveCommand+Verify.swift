@@ -45,9 +45,8 @@ extension ArchiveCommand {
             guard let url else { return try await runWithCluster() }
             do throws(ToolError) {
                 try await blocking { [self] () throws(ToolError) in
-                    let verification: ArchiveVerification
-                    verification = try ArchiveVerification(try connection.completed(access).store(at: url), isQuick: quick)
-                    try report(verification)
+                    let store = try connection.completed(access).store(at: url)
+                    try report(try ArchiveVerification(store, isQuick: quick) { total in connection.meter("verifying", of: total()) })
                 }
             } catch {
                 error.report(as: connection.output)

@@ -6,6 +6,7 @@ import DataRecovery
 import Job
 import LogFormat
 import LogStore
+import Terminal
 
 /// The result of `archive verify`, as `--output json` prints it.
 struct ArchiveVerification: Encodable {
@@ -41,8 +42,9 @@ struct ArchiveVerification: Encodable {
 
     /// Reads the timeline of the store's URL. It blocks.
     ///
+    /// - Parameter makeMeter: gets a way to count the bytes that will be read.
     /// - Throws: if the store fails, or no key was given that fits; not for damage.
-    init(_ store: ArchiveStore, isQuick: Bool) throws(ToolError) {
+    init(_ store: ArchiveStore, isQuick: Bool, meter makeMeter: (() -> UInt64?) -> ProgressMeter?) throws(ToolError) {
         var catalog = ArchiveCatalog(store, timeline: try store.timelineOfURL())
         (timeline, segments, holes) = ("\(catalog.timeline.id)", 0, [])
         var last = try readEnd(of: &catalog)
@@ -53,7 +55,9 @@ struct ArchiveVerification: Encodable {
                 catalog.lineage.contains { "\($0.id)" == settings.timeline.id } ? settings : nil
             }
             let floor = settings.map { (index: $0.floor, executed: $0.purged) }
-            let walk = try catalog.walk(from: floor, depth: isQuick ? .ends : .allBytes)
+            let meter = isQuick ? nil : makeMeter { try? catalog.byteCount(from: floor?.index ?? 0) }
+            defer { meter?.end() }
+            let walk = try catalog.walk(from: floor, depth: isQuick ? .ends : .allBytes) { meter?.add($0) }
             if last == nil, let cause = walk.holes.first?.cause, cause.code == .noKey { throw cause }
             var accepted = ArchiveFindings()
             for hole in settings?.holes ?? [] where hole.isAccepted { accepted.add(hole) }

@@ -3,9 +3,7 @@ import Common
 import Job
 
 /// A command that reads an archive itself, and needs no cluster.
-protocol ArchiveReadingCommand: AsyncParsableCommand, Sendable {
-    var connection: ConnectionOptions { get }
-
+protocol ArchiveReadingCommand: ReportingCommand, Sendable {
     /// Runs on a thread that may block.
     func read() throws(ToolError)
 }

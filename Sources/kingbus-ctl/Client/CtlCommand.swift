@@ -7,9 +7,7 @@ import Synchronization
 import Terminal
 
 /// A command that sends requests to the cluster.
-protocol CtlCommand: AsyncParsableCommand {
-    var connection: ConnectionOptions { get }
-
+protocol CtlCommand: ReportingCommand {
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome
 }
 

@@ -60,6 +60,8 @@ struct CommandView {
 }
 
 extension RepeatedCommand {
+    var runsUntilStopped: Bool { repetition.interval != nil }
+
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         guard let interval = repetition.interval?.time else {
             let view = try await view(client)

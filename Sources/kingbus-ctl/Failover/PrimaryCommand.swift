@@ -32,6 +32,8 @@ struct PrimaryCommand: CtlCommand {
             valueName: "time"), transform: WaitTime.init(typed:))
     var repeatInterval: WaitTime?
 
+    var runsUntilStopped: Bool { follow }
+
     func validate() throws {
         guard let repeatInterval else { return }
         guard follow else { throw ValidationError("--repeat needs --follow") }

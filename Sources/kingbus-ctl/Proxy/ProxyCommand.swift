@@ -66,6 +66,8 @@ struct ProxyCommand: CtlCommand {
             valueName: "file"))
     var stateFile: String?
 
+    var runsUntilStopped: Bool { true }
+
     func validate() throws {
         do throws(ToolError) { _ = (try Self.address(writers, of: "--writers"), try Self.address(readers, of: "--readers")) } catch {
             throw ValidationError(error.description)

@@ -9,7 +9,7 @@ import LogFormat
 import LogStore
 import Terminal
 
-struct BackupCommand: AsyncParsableCommand {
+struct BackupCommand: ReportingCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
         abstract: "Back up a node's data directory, even while the node is running.",
@@ -72,9 +72,11 @@ struct BackupCommand: AsyncParsableCommand {
         // be read, the next step reports that.
         _ = try? LogBounds.read(directory)
         let result: LogBackup.Result
-        do throws(LogError) { result = try LogBackup(of: directory, in: target, decrypts: decrypt).update() } catch {
-            throw ToolError(dataDirectory: error)
-        }
+        do throws(LogError) {
+            let meter = connection.meter("copying", of: InputKind.byteCount(of: [directory], [:]))
+            defer { meter?.end() }
+            result = try LogBackup(of: directory, in: target, decrypts: decrypt).update { meter?.add($0) }
+        } catch { throw ToolError(dataDirectory: error) }
         let secretFile = try separateSecret()
         let gtids = result.recovered.state.map { "\($0.executed)" } ?? ""
         switch connection.output {

@@ -4,7 +4,7 @@ import Common
 import DataRecovery
 import Job
 
-struct RecoverCommand: AsyncParsableCommand, Sendable {
+struct RecoverCommand: ReportingCommand, Sendable {
     static let configuration = CommandConfiguration(
         commandName: "recover",
         abstract: "Recover a cluster from one surviving node after loss of quorum, or from its archive.",

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import Common
+import Terminal
 
 struct WaitCommand: CtlCommand {
     static let configuration = CommandConfiguration(
@@ -92,6 +93,7 @@ struct WaitCommand: CtlCommand {
             }
             if !obstacles.isEmpty { lastObstacles = obstacles }
             isSilent = obstacles.isEmpty
+            TerminalLine.describeActivity(obstacles.first ?? "no node responds")
             answerTimeout = min(answerTimeout * 2, Self.answerTimeout.most)
             guard clock.now + Self.pollInterval < deadline else {
                 throw lastObstacles.isEmpty

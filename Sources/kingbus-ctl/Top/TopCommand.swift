@@ -34,6 +34,8 @@ struct TopCommand: CtlCommand {
     @Flag(help: "Print the view once and exit. This is the default if the output is not a terminal, or is JSON.")
     var once = false
 
+    var runsUntilStopped: Bool { true }
+
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let poll = ClusterPoll(client)
         guard !once, connection.output == .table, LiveScreen.open() else { return try await printOnce(poll) }

@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import Glibc
 import Job
 import LogFormat
 import Terminal
@@ -24,7 +23,6 @@ extension VerifyCommand {
     private func runPass(_ client: AdminClient) async throws(ToolError) -> RowsAnswer {
         let pass = try await client.call(API.requestRowPass)
         reportProgress("waiting for a new pass; Ctrl-C ends only the wait, and the pass continues")
-        let showsProgress = connection.output == .table && isatty(STDERR_FILENO) == 1
         defer { TerminalLine.clear() }
         var wait = PassWait(forPass: pass.number, at: .now)
         while true {
@@ -36,7 +34,7 @@ extension VerifyCommand {
                 return answer
             }
             // A line that wraps could not be replaced.
-            if showsProgress, let activity = answer.activity { TerminalLine.show(String(activity.onOneLine.prefix(79))) }
+            if connection.showsProgress, let activity = answer.activity { TerminalLine.show(String(activity.onOneLine.prefix(79))) }
             await Deadline.pause(for: Self.pollInterval)
         }
     }

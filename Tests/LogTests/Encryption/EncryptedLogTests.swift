@@ -190,7 +190,10 @@ import Testing
         var sample = markedSample()
         try write(sample.entries, to: log)
         let backup = LogBackup(of: "/data", in: "/copy", fileSystem: disk)
-        _ = try backup.update()
+        var (first, again) = (0, 0)
+        let copied = try backup.update { first += $0 }.copiedBytes
+        _ = try backup.update { again += $0 }
+        #expect(first == copied && again == first)
         var reader = SegmentReader(segment: log.catalog.segments()[0])
         log.encryption.use(newSecret)
         log.encryption.isOn = true

@@ -1,4 +1,5 @@
 import Glibc
+import Terminal
 
 /// Stdin, stdout and stderr of the process.
 package enum StandardStreams {
@@ -15,7 +16,9 @@ package enum StandardStreams {
     ///
     /// - Returns: false if nobody reads it any more, and the rest was dropped.
     @discardableResult
-    package static func write(_ bytes: [UInt8]) -> Bool {
+    package static func write(_ bytes: [UInt8]) -> Bool { TerminalLine.suspended(forOutputEndingWith: bytes.last) { writeAll(bytes) } }
+
+    private static func writeAll(_ bytes: [UInt8]) -> Bool {
         var rest = bytes[...]
         while !rest.isEmpty {
             let count = rest.withUnsafeBytes { Glibc.write(STDOUT_FILENO, $0.baseAddress, $0.count) }

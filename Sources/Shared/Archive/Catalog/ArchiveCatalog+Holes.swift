@@ -175,11 +175,25 @@ extension ArchiveCatalog {
 
     /// Walks to the end. Set ``following`` first if it is known: it shows whether the last segments are missing, and what they had.
     ///
-    /// - Parameter floor: see ``ArchiveWalk/init(_:from:depth:)``.
-    package func walk(from floor: (index: UInt64, executed: GTIDSet)?, depth: ArchiveWalk.Depth = .ends) throws(ArchiveError) -> ArchiveWalk
-    {
+    /// - Parameters:
+    ///   - floor: see ``ArchiveWalk/init(_:from:depth:)``.
+    ///   - progress: gets the stored size of each segment that was passed.
+    package func walk(
+        from floor: (index: UInt64, executed: GTIDSet)?, depth: ArchiveWalk.Depth = .ends, progress: (Int) -> Void = { _ in }
+    ) throws(ArchiveError) -> ArchiveWalk {
         var walk = ArchiveWalk(self, from: floor, depth: depth)
-        while try walk.advance() {}
+        var reported: UInt64 = 0
+        while try walk.advance() { progress(Int(clamping: walk.byteCount &- exchange(&reported, with: walk.byteCount))) }
         return walk
+    }
+
+    /// The stored size of the closed segments from an entry on. This only lists them.
+    package func byteCount(from index: UInt64) throws(ArchiveError) -> UInt64 {
+        var count: UInt64 = 0
+        try forEach(from: index) { object in
+            count &+= object.byteCount
+            return true
+        }
+        return count
     }
 }
