@@ -4,6 +4,8 @@
 # shellcheck shell=bash
 
 busy_target=2s
+# The backlog of transactions at which the tuned group slows its primary. The default is 25000.
+tuned_threshold=1000
 # The time of the load for a rate, and before a switchover.
 busy_rate_seconds=10
 
@@ -13,11 +15,11 @@ busy_sysbench() {
         --table-size=5000 --rand-type=uniform --report-interval=1 "${@:2}" >"$folder/sysbench.log" 2>&1
 }
 
-# start_busy_site: starts the site $site, which is "group" or a side.
+# start_busy_site: starts the site $site, which is a group or a side.
 start_busy_site() {
     local -x LD_PRELOAD=$folder/slow-sync.so
     local disk=(--innodb-flush-method=fsync --innodb-redo-log-capacity=512M)
-    if [ "$site" = group ]; then start_group_site "${disk[@]}"; else start_kingbus_site "${disk[@]}"; fi
+    if is_group_site; then start_group_site "${disk[@]}"; else start_kingbus_site "${disk[@]}"; fi
     site_sql db1 "CREATE TABLE shop.orders (id BIGINT PRIMARY KEY AUTO_INCREMENT)"
     (busy_sysbench db1 prepare)
     wait_for_replicas db1
@@ -25,6 +27,15 @@ start_busy_site() {
 }
 
 set_target_lag() { site_control failover settings --target-lag "$1" >/dev/null; }
+
+# limit_backlog: sets the flow control of the site. The site "group" keeps its defaults.
+limit_backlog() {
+    local server
+    case $site in
+        today) set_target_lag "$busy_target" ;;
+        tuned) for server in "${site_servers[@]}"; do site_sql "$server" "SET GLOBAL group_replication_flow_control_applier_threshold = $tuned_threshold"; done ;;
+    esac
+}
 
 # begin_sysbench SERVER SECONDS: returns after this time, while the clients go on.
 begin_sysbench() {
@@ -89,7 +100,7 @@ measure_busy_crash() {
     read -r mean lowest < <(commits_per_second | sort -n | awk 'NR == 1 { lowest = $1 } { sum += $1 } END { print sum / NR, lowest }')
     record "$key.commits_per_second" "$mean" "$key.lowest_share" "$(calculate "$lowest / $mean")"
     note "$key: $(latest "$key.commits_per_second") commits a second, $(figure "$lowest") in the worst one"
-    [ "$site" = group ] || record_commit_delay "$key"
+    is_group_site || record_commit_delay "$key"
     measure_crash "$key.crash" "$1"
 }
 
@@ -112,7 +123,7 @@ measure_busy_kingbus() {
     start_busy_site
     measure_applied today.busy_failover
     measure_flow_control_cost
-    set_target_lag "$busy_target"
+    limit_backlog
     start_site_proxy
     begin_sysbench db1 "$busy_rate_seconds"
     record_commit_delay today.busy_failover.switchover
@@ -124,22 +135,10 @@ measure_busy_kingbus() {
     end_site
 }
 
-# set_group_workers NUMBER: the applier of a group takes the number at its start.
-set_group_workers() {
-    local server
-    for server in db2 db3; do
-        site_sql $server "STOP GROUP_REPLICATION // SET GLOBAL replica_parallel_workers = $1 // START GROUP_REPLICATION USER = 'root' //"
-        wait_for 120 "$server to join the group again" is_group_complete
-    done
-}
-
 measure_busy_group() {
-    local site=group
     start_busy_site
-    measure_applied group.busy_failover
-    set_group_workers "${settings["busy-failover: today"]#*=}"
-    measure_applied equal.busy_failover
-    set_group_workers DEFAULT
+    measure_applied "$site.busy_failover"
+    limit_backlog
     measure_busy_crash db1 "${load_seconds[0]}"
     end_site
 }
@@ -151,14 +150,14 @@ measure_busy_failover() {
     record_setting "busy-failover: load" "$(sysbench --version), oltp_update_non_index"
     for ((run = 1; run <= runs; run++)); do
         measure_busy_kingbus
-        measure_busy_group
-        for site in today group; do
+        for site in "${group_sites[@]}"; do measure_busy_group; done
+        for site in today "${group_sites[@]}"; do
             start_busy_site
             measure_crash "$site.busy_failover.idle_crash" db1
             end_site
             for seconds in "${load_seconds[@]:1}"; do
                 start_busy_site
-                [ "$site" = group ] || set_target_lag "$busy_target"
+                limit_backlog
                 measure_busy_crash db1 "$seconds"
                 end_site
             done
@@ -167,32 +166,35 @@ measure_busy_failover() {
 }
 
 print_busy_failover() {
-    local key=busy_failover seconds
-    heading "Slow disks, --target-lag $busy_target. Other: a group with defaults"
-    row "writers wait after a crash of an idle primary, s" {,group.}$key.idle_crash.seconds
-    for seconds in "${load_seconds[@]}"; do
-        row "the same after $seconds s of full load" {,group.}"$key.$seconds.crash.seconds"
-        row "  commits a second in that time" {,group.}"$key.$seconds.commits_per_second"
-        row "  delay of an ACK at its end, ms; 0 if the replicas kept up" "$key.$seconds.delay_ms"
+    local key=busy_failover other seconds
+    for other in "group|a group with defaults" "tuned|a tuned group"; do
+        heading "Slow disks, --target-lag $busy_target. Other: ${other#*|}"
+        other=${other%|*}
+        row "writers wait after a crash of an idle primary, s" {,"$other".}$key.idle_crash.seconds
+        for seconds in "${load_seconds[@]}"; do
+            row "the same after $seconds s of full load" {,"$other".}"$key.$seconds.crash.seconds"
+            row "  commits a second in that time" {,"$other".}"$key.$seconds.commits_per_second"
+        done
+        row "without flow control: a replica applies a second" {,"$other".}$key.replica_per_second
+        row "  until all servers have applied them" {,"$other".}$key.applied_per_second
     done
+    heading "Slow disks, --target-lag $busy_target"
+    for seconds in "${load_seconds[@]}"; do row "delay of an ACK after $seconds s, ms; 0 if the replicas kept up" "$key.$seconds.delay_ms"; done
     row "longest pause of a switchover under that load, s" pause.busy_switchover.seconds
     row "  delay of an ACK before it, ms" $key.switchover.delay_ms
-    row "without flow control: a replica applies a second" {,group.}$key.replica_per_second
-    row "  until all servers have applied them" {,group.}$key.applied_per_second
-    row "  the same, if the group has as many workers" {,equal.}$key.applied_per_second
 }
 
 busy_failover_aims() {
     local key=today.busy_failover seconds
     for seconds in "${load_seconds[@]}"; do
         aim "pause after a crash, after $seconds s of full load, s" "$(value "$key.$seconds.crash.seconds")" at_most 3
-        aim "  the same, divided by Group Replication's" "$(ratio {today,group}".busy_failover.$seconds.crash.seconds")" at_most 0.1
+        aim "  the same, divided by Group Replication's best" "$(ratio_to_groups "busy_failover.$seconds.crash.seconds" | tail -n 1)" at_most 0.1
         aim "  commits with flow control, divided by what a replica applies without it" \
             "$(ratio "$key.$seconds.commits_per_second" $key.replica_per_second)" at_least 0.9
         aim "  commits of the worst second, divided by the mean" "$(value "$key.$seconds.lowest_share")" at_least 0.333
     done
     aim "pause of a switchover under full load, s" "$(value today.pause.busy_switchover.seconds)" at_most 1.5
-    aim "slow disks: transactions that all servers have applied, divided by Group Replication's" \
-        "$(ratio {today,group}.busy_failover.applied_per_second)" at_least 1.1
+    aim "slow disks: transactions that all servers have applied, divided by Group Replication's best" \
+        "$(ratio_to_groups busy_failover.applied_per_second | head -n 1)" at_least 1.1
     aim "time of a commit while the replicas keep up, with flow control divided by without" "$(value $key.cost)" at_most 1.02
 }

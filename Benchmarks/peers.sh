@@ -1,7 +1,8 @@
 # Runs sysbench at sites with Kingbus, Group Replication and MySQL's own semi-sync; sourced by scripts/bench.
 #
 # A machine's speed changes from one second to the next. So all sites run at the same time, and sysbench goes from one to the next in short turns.
-# A contender is a site, except that "synced" is the site "semi_sync" with sync_relay_log=1.
+# A contender is a site, except that "synced" is the site "semi_sync" with sync_relay_log=1. The site "group" has the defaults of Group Replication, and
+# "tuned" has its best settings.
 # shellcheck shell=bash
 
 peer_clients=(1 32)
@@ -9,6 +10,11 @@ peer_turn_seconds=2
 # Transactions a second. At different rates, a server needs a different time for each.
 peer_equal_rate=100
 peer_idle_seconds=10
+group_sites=(group tuned)
+# The group expels a member as soon as it suspects it, has as many workers as Kingbus gives a replica, and only its primary leads the consensus.
+tuned_options=(--group-replication-member-expel-timeout=0 --replica-parallel-workers=16 --group-replication-paxos-single-leader=ON)
+
+is_group_site() { [[ " ${group_sites[*]} " == *" $site "* ]]; }
 
 # start_kingbus_site SERVER_OPTION…
 start_kingbus_site() {
@@ -31,10 +37,11 @@ is_group_complete() {
     [ "$(site_sql db1 "SELECT COUNT(*) FROM performance_schema.replication_group_members WHERE member_state = 'ONLINE'")" = 3 ]
 }
 
-# start_group_site SERVER_OPTION…: the group has its default settings. Its own protocol between the members, XCOM, needs no account.
+# start_group_site SERVER_OPTION…: the group's own protocol between the members, XCOM, needs no account.
 start_group_site() {
-    local server
-    start_site_servers --plugin-load-add=group_replication.so --group-replication-start-on-boot=OFF "$@"
+    local server options=("$@")
+    [ "$site" != tuned ] || options+=("${tuned_options[@]}")
+    start_site_servers --plugin-load-add=group_replication.so --group-replication-start-on-boot=OFF "${options[@]}"
     for server in "${site_servers[@]}"; do
         site_sql "$server" "SET GLOBAL group_replication_group_name = '6b696e67-6275-7300-0000-000000000001',
             GLOBAL group_replication_communication_stack = 'XCOM', GLOBAL group_replication_recovery_get_public_key = ON,
@@ -44,7 +51,8 @@ start_group_site() {
             START GROUP_REPLICATION USER = 'root' // SET GLOBAL group_replication_bootstrap_group = OFF //" 2>>"$folder/group.log"
     done
     wait_for 120 "the group to have three members" is_group_complete
-    check_settings "peers: group" "$(port_of db1)" group_replication_single_primary_mode=1 group_replication_consistency
+    check_settings "Group Replication: $site" "$(port_of db1)" replica_parallel_workers \
+        group_replication_{single_primary_mode=1,consistency,member_expel_timeout,paxos_single_leader}
 }
 
 # run_sysbench OPTION… COMMAND
@@ -56,7 +64,7 @@ run_sysbench() {
 # check_contender: fails unless the commits at db1 have waited for other servers or nodes.
 check_contender() {
     local unacknowledged="SELECT variable_value FROM performance_schema.global_status WHERE variable_name = 'Rpl_semi_sync_source_no_tx'"
-    if [ "$site" = group ]; then
+    if is_group_site; then
         is_group_complete || fail "the group has lost a member"
         return
     fi
@@ -124,13 +132,14 @@ measure_idle_peers() {
 }
 
 measure_peers() {
-    local site side run turn index clients sites=("${sides[@]}" group semi_sync) contenders=("${sides[@]}" group semi_sync synced)
+    local site side run turn index clients sites=("${sides[@]}" "${group_sites[@]}" semi_sync)
+    local contenders=("${sites[@]}" synced)
     local -A peer_ms=()
     say "sysbench beside Group Replication and MySQL's semi-sync"
     prepare_programs kingbus-ctl
     record_setting "peers: load" "$(sysbench --version), oltp_write_only"
     for side in "${sides[@]}"; do site=$side && start_kingbus_site; done
-    site=group && start_group_site
+    for site in "${group_sites[@]}"; do start_group_site; done
     site=semi_sync && start_semi_sync_site
     for site in "${sites[@]}"; do
         run_sysbench prepare
@@ -152,7 +161,7 @@ measure_peers() {
 
 print_peers() {
     local clients other key
-    for other in "group|Group Replication" "semi_sync|semi-sync" "synced|semi-sync, sync_relay_log=1"; do
+    for other in "group|Group Replication" "tuned|the same, tuned" "semi_sync|semi-sync" "synced|semi-sync, sync_relay_log=1"; do
         for clients in "${peer_clients[@]}"; do
             key=peers.$clients
             heading "sysbench, clients: $clients. Other: ${other#*|}"
@@ -170,8 +179,14 @@ print_peers() {
     done
 }
 
+# ratio_to_groups KEY: prints today's value divided by that of each group, the lowest first.
+ratio_to_groups() {
+    local site
+    for site in "${group_sites[@]}"; do printf '%s\n' "$(ratio {today,"$site"}".$1")"; done | sort -n
+}
+
 peer_aims() {
     aim "processor time of the servers for a transaction, divided by that with semi-sync at the same rate" "$(value today.peers.pairs)" at_most 1.03
-    aim "transactions of 32 clients that all servers have applied, divided by Group Replication's" \
-        "$(ratio {today,group}.peers.32.applied_per_second)" at_least 1
+    aim "transactions of 32 clients that all servers have applied, divided by Group Replication's best" \
+        "$(ratio_to_groups peers.32.applied_per_second | head -n 1)" at_least 1
 }
