@@ -5,7 +5,7 @@
 # shellcheck shell=bash
 
 all_shapes=(wordpress django shop compressed minimal tenants ddl wide keyless files)
-small_shape_bytes=6000000
+small_shape_bytes=7000000 # mysqlbinlog then needs over a second for each large binlog
 
 begin_shape() { site_sql db1 "RESET BINARY LOGS AND GTIDS"; }
 
@@ -13,8 +13,8 @@ begin_shape() { site_sql db1 "RESET BINARY LOGS AND GTIDS"; }
 end_shape() {
     local written=$folder/$site-db1/data/binlog.000001 copies
     site_sql db1 "FLUSH BINARY LOGS"
-    copies=$(($(scaled $small_shape_bytes) / $(stat --format=%s "$written")))
-    copies=$((copies > 0 ? copies : 1))
+    copies=$(((2 * $(scaled $small_shape_bytes) / $(stat --format=%s "$written") + 1) / 2))
+    [ "$copies" -gt 0 ] || copies=1
     mkdir -p "$shapes/$1"/{small,large}
     python3 Benchmarks/breadth/lengthen.py "$written" $copies "$shapes/$1/small/binlog.000001"
     python3 Benchmarks/breadth/lengthen.py "$written" $((10 * copies)) "$shapes/$1/large/binlog.000001"
