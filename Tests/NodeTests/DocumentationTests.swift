@@ -43,12 +43,16 @@ import Testing
         #expect(try Self.matches(#"`((?:kingbus|process)_\w+)`"#, in: Self.read("docs/reference/metrics.md")) == Self.metrics())
     }
 
-    @Test func `the reference has every error code, and no other`() throws {
+    @Test func `the reference has every error code with its meaning, and no other`() throws {
         let sections = try Self.read("docs/reference/http-api.md").components(separatedBy: "\n## ")
-        let section: String = sections.first { $0.hasPrefix("Error codes") } ?? ""
-        let table: String = section.split(separator: "\n").filter { $0.hasPrefix("|") }.joined()
-        let printed = try Self.matches(#"`(\w+)`"#, in: table)
-        #expect(printed.symmetricDifference(APIErrorCode.allCases.map(\.rawValue)).sorted() == [])
+        let table = sections.first { $0.hasPrefix("Error codes") } ?? ""
+        let source = try Self.read("Sources/Shared/ClusterAPI/Bodies/APIErrorCode.swift")
+        let rows: [String] = try APIErrorCode.allCases.map { code in
+            let meaning = try Self.matches(#"/// (.*)\n +case \#(code)\b"#, in: source).first ?? ""
+            return "| `\(code.rawValue)` | \(meaning) |"
+        }
+        let printed = try Self.matches(#"\n(\| `.*)"#, in: table)
+        #expect(printed.symmetricDifference(rows).sorted() == [])
     }
 
     @Test(arguments: ["packaging/prometheus/kingbus.rules.yml", "packaging/grafana/kingbus.json"])
