@@ -9,17 +9,22 @@ struct KeyCondition: ~Copyable {
     private static let minRangeLength = 4
     /// A server reads the whole table if a list needs more memory than `range_optimizer_max_mem_size`.
     private static let maxListedRows = 2500
+    /// A string needs more of that memory than an integer.
+    private static let maxListedStrings = 500
     /// A server tests each row that it finds against all conditions.
     private static let maxConditions = 32
 
     private var writer = ValueWriter()
 
     /// The most rows for one condition.
-    static func maxRows(_ layout: ProofTable) -> Int { layout.hasKey && layout.selection == .lists ? maxListedRows : maxConditions }
+    static func maxRows(_ layout: ProofTable) -> Int {
+        layout.hasStringKey ? maxListedStrings : layout.hasKey && layout.selection == .lists ? maxListedRows : maxConditions
+    }
 
     /// - Parameter isInZone: Whether the session is in the zone of ``ProofTable/isReadInZone``, and not in UTC.
     mutating func append(_ rows: some Collection<Row>, of changes: RowChanges, isInZone: Bool = false, into sink: inout ByteSink) {
         guard let layout = rows.first.map({ changes[$0.change].table.layout }) else { return sink.append("0") }
+        guard !layout.hasStringKey else { return appendStrings(rows, of: changes, layout.columns[0], into: &sink) }
         var isFirst = true
         var others: [Row] = []
         var integers: [Int] = []
@@ -46,6 +51,17 @@ struct KeyCondition: ~Copyable {
                     filter.appendCondition(for: row, before: isBefore, sql, &writer, into: &sink)
                 }
             }
+        }
+        sink.append(")")
+    }
+
+    private mutating func appendStrings(
+        _ rows: some Collection<Row>, of changes: RowChanges, _ key: ProofTable.Column, into sink: inout ByteSink
+    ) {
+        sink.append(utf8: "\(key.name) IN (")
+        for (position, (change, isBefore)) in rows.enumerated() {
+            if position > 0 { sink.append(",") }
+            changes.read(change) { row, sql in SQLOutput.write(key.index, before: isBefore, row, sql, &writer, into: &sink) }
         }
         sink.append(")")
     }

@@ -50,12 +50,12 @@ struct UpdateStatement: ~Copyable {
     private mutating func appendCaseOfKeys(
         _ position: Int, _ run: ArraySlice<RowWriter.Write>, _ layout: ProofTable, into sink: inout ByteSink
     ) {
-        let hasIntegerKey = layout.selection == .lists
+        let hasSimpleKey = layout.selection == .lists || layout.hasStringKey
         sink.append("CASE ")
-        if hasIntegerKey { sink.append(utf8: layout.columns[0].name) }
+        if hasSimpleKey { sink.append(utf8: layout.columns[0].name) }
         for write in run where write.assigned.contains(position) {
             sink.append(" WHEN ")
-            if hasIntegerKey {
+            if hasSimpleKey {
                 changes.read(write.change) { row, sql in SQLOutput.write(layout.columns[0].index, row, sql, &writer, into: &sink) }
             } else {
                 keys.append(CollectionOfOne((write.change, false)), of: changes, into: &sink)

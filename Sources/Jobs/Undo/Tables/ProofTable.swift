@@ -35,6 +35,8 @@ final class ProofTable {
     let columns: [Column]
     let identityCount: Int
     let hasKey: Bool
+    /// Whether the key is one CHAR, VARCHAR, BINARY or VARBINARY column, such as a UUID.
+    let hasStringKey: Bool
     let selection: Selection
     let filters: [Filter]
     /// Follows SELECT, UPDATE or DELETE, and makes MySQL find rows by their key; empty or with a space at its end.
@@ -82,6 +84,9 @@ final class ProofTable {
         self.isReadInZone = isReadInZone
         self.columns = columns
         identityCount = identity.count
+        hasStringKey =
+            hasKey && key.count == 1 && [.string, .varchar, .varString].contains(map.columns[key[0]].type)
+            && map.columns[key[0]].address == nil
         selection = hasKey && (key.count > 1 || !map.columns[key[0]].type.isInteger) ? .conditions : .lists
         let isListed = { (index: Int) in
             Self.listedTypes.contains(map.columns[index].type) && map.columns[index].address == nil
