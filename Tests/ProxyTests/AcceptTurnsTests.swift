@@ -43,7 +43,8 @@ import Testing
         }
         var counts = [0, 0]
         for _ in 1...20 {
-            counts[try await connect().thread] += 1
+            let thread = try await connect().thread
+            counts[thread] += 1
             #expect(abs(counts[0] - counts[1]) <= AcceptTurns.maxLead + 1)
         }
         for client in clients { client.channel.close(promise: nil) }

@@ -12,7 +12,8 @@ import Testing
         private var text = ""
 
         init(_ name: String, _ arguments: [String], standardError: String? = nil) throws {
-            terminal = try PasswordPromptTests.Terminal()
+            let terminal = try PasswordPromptTests.Terminal()
+            self.terminal = terminal
             process = try ChildProcess(
                 try Repository.program(name), arguments, environment: ["TZ": "Europe/Berlin"], standardInput: terminal.path,
                 standardOutput: terminal.path, standardError: standardError ?? terminal.path)
