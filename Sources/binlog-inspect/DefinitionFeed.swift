@@ -4,16 +4,16 @@ import Common
 import Terminal
 
 /// Passes the statements of the log that alter tables to the schema. This is done before rows are printed. With `--follow`, or if an input
-/// cannot be read twice, it is done while the inputs are read. Without a schema, the statements go to ``CreatedTables``.
+/// cannot be read twice, it is done while the inputs are read. Without a schema, the statements go to ``DeferredTables``.
 struct DefinitionFeed {
     /// Nil if there is no schema, or if the output does not need the names of columns.
     private let schema: SchemaStore?
     private let isWatching: Bool
     private let redaction: Redaction?
     /// Makes an empty ``created``; nil if there is a schema, or if the log cannot or must not give the names of columns.
-    private let makeCreated: (() -> CreatedTables)?
+    private let makeCreated: (() -> DeferredTables)?
     /// The tables that were created since the last gap in the inputs.
-    private(set) var created: CreatedTables?
+    private(set) var created: DeferredTables?
     /// The statements of the whole log; nil if they are not searched beforehand.
     private var survey: DefinitionLog?
     /// The inputs that are servers, if they were searched.
@@ -39,7 +39,7 @@ struct DefinitionFeed {
         let (rewrite, hints) = (options.print.rewrite, options.hints)
         // Even for scripts, --redact needs to know the generated columns.
         let needsCreated = !options.print.isForScripts || redaction != nil && isWatching
-        makeCreated = namesNoColumns || hasGaps || !needsCreated || schema != nil ? nil : { CreatedTables(rewrite: rewrite, hints: hints) }
+        makeCreated = namesNoColumns || hasGaps || !needsCreated || schema != nil ? nil : { DeferredTables(rewrite: rewrite, hints: hints) }
         guard schema != nil || options.print.tellsStory || options.print.redaction != nil else { return }
         guard !isWatching else {
             schema?.watch()
@@ -107,21 +107,24 @@ struct DefinitionFeed {
             guard try walk.loadStatement() else { return [] }
             var expander = CompressedEventReader()
             try expander.decompress(walk.reader.head, checksum: walk.reader.checksum)
-            let query = try QueryEvent(decoding: expander.event, checksum: .none)
-            return take(query, header, walk, gtid: gtid())
+            return try take(expander.event, .none, header, walk, gtid: gtid())
         }
         // Nearly every statement of a binlog is a BEGIN.
         let checksum = walk.reader.checksum
         guard TableStatement.mayConcernTables(try QueryEvent(decoding: walk.reader.head, checksum: checksum).query) else { return [] }
         _ = try walk.loadStatement()
-        let query = try QueryEvent(decoding: walk.reader.head, checksum: checksum)
-        return take(query, header, walk, gtid: gtid())
+        return try take(walk.reader.head, checksum, header, walk, gtid: gtid())
     }
 
-    private func take(_ query: borrowing QueryEvent, _ header: EventHeader, _ walk: borrowing FileWalk, gtid: String?) -> [String] {
+    private func take(
+        _ event: RawSpan, _ checksum: ChecksumAlgorithm, _ header: EventHeader, _ walk: borrowing FileWalk, gtid: @autoclosure () -> String?
+    ) throws(CodecError) -> [String] {
+        let query = try QueryEvent(decoding: event, checksum: checksum)
         let isMariaDB = ServerVersion(parsing: walk.description?.serverVersion ?? "").isMariaDB
         if isWatching { redaction?.follow(TableStatement(query, isMariaDB: isMariaDB)?.renamedColumns ?? []) }
-        created?.take(query, isMariaDB: isMariaDB, at: walk.reader.offset)
-        return schema?.take(query, isMariaDB: isMariaDB, at: walk.reader.offset, time: header.timestamp, gtid: gtid) ?? []
+        if TableStatement.mayConcernTables(query.query) {
+            created?.take(event, checksum: checksum, isMariaDB: isMariaDB, at: walk.reader.offset)
+        }
+        return schema?.take(query, isMariaDB: isMariaDB, at: walk.reader.offset, time: header.timestamp, gtid: gtid()) ?? []
     }
 }

@@ -126,7 +126,7 @@ final class InspectedFile: Sendable {
     /// The place of the file in the log.
     let place: FilePlace
     /// The tables that the log has created; nil with a schema.
-    let created: CreatedTables?
+    let created: DeferredTables?
     /// The statements of the whole log, with the file's place among them; nil if they were not searched beforehand.
     let survey: (log: DefinitionLog, place: FilePlace)?
     /// The content of the last FORMAT_DESCRIPTION; nil before the first.
@@ -136,7 +136,7 @@ final class InspectedFile: Sendable {
     let checksum: ChecksumAlgorithm
 
     init(
-        path: String, name: String? = nil, input: String? = nil, place: FilePlace = .end, created: CreatedTables? = nil,
+        path: String, name: String? = nil, input: String? = nil, place: FilePlace = .end, created: DeferredTables? = nil,
         survey: (log: DefinitionLog, place: FilePlace)? = nil,
         description: FormatDescriptionEvent? = nil, serverID: UInt32 = 0, checksum: ChecksumAlgorithm = .none
     ) {
