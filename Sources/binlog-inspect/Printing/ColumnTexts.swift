@@ -8,6 +8,8 @@ final class ColumnTexts {
     let textLabels: ColumnLabels
     /// `"name":`.
     let jsonLabels: ColumnLabels
+    /// Made for the first table that is printed as SQL.
+    private var sql: RedoTable.Columns?
 
     init(_ columns: [TableMapEvent.Column]) {
         let names = columns.enumerated().map { $1.name ?? "@\($0 + 1)" }
@@ -22,5 +24,12 @@ final class ColumnTexts {
             return sink.bytes.array
         }
         jsonLabels = ColumnLabels(quoted, separator: [UInt8(ascii: ",")])
+    }
+
+    /// The SQL for a table with these columns.
+    func redoTable(for map: TableMapEvent) -> RedoTable {
+        let columns = sql ?? RedoTable.Columns(map)
+        sql = columns
+        return RedoTable(map, columns)
     }
 }

@@ -33,10 +33,15 @@ extension Printer {
     }
 
     private mutating func text(of value: borrowing RowValue) -> String {
-        if let text = value.binaryText { return text.asTextValue }
         comparison.removeAll()
-        writer.write(value, as: .text, into: &comparison)
+        appendText(of: value)
         return comparison.string
+    }
+
+    /// Appends a value to ``comparison``.
+    private mutating func appendText(of value: borrowing RowValue) {
+        if let text = value.binaryText { return comparison.append(utf8: text.asTextValue) }
+        writer.write(value, as: .text, into: &comparison)
     }
 
     /// The columns that tell a row from others: its key, or else all that its first image has.
@@ -49,9 +54,20 @@ extension Printer {
 
     /// `id=7, site='a'`, before the change.
     mutating func name(of rows: borrowing RowReader, _ table: TablePrinting) -> String {
-        let columns = identity(of: rows, table)
-        return zip(columns, values(columns, of: rows, isAfter: false)).map { "\(table.names[$0])=\(table.hides($0) ? Redaction.mark : $1)" }
-            .joined(separator: ", ")
+        comparison.removeAll()
+        for column in identity(of: rows, table) {
+            if comparison.count > 0 { comparison.append(", ") }
+            comparison.append(utf8: table.names[column])
+            comparison.append("=")
+            if table.hides(column) {
+                comparison.append(utf8: Redaction.mark)
+            } else if let place = rows.beforeIndex(of: column) {
+                appendText(of: rows.before(place))
+            } else if let place = rows.afterIndex(of: column) {
+                appendText(of: rows.after(place))
+            }
+        }
+        return comparison.string
     }
 
     /// Whether a change is of a row that `--where` selects, or has selected by an earlier key.

@@ -42,7 +42,10 @@ extension RowValue {
         }
         // Text that begins with 0x would look like the digits of another value.
         guard !isNull, let text = String(validating: raw, as: UTF8.self), !text.hasPrefix("0x") else { return nil }
-        return text.unicodeScalars.allSatisfy { ![.control, .format, .unassigned].contains($0.properties.generalCategory) } ? text : nil
+        let isPrintable = text.unicodeScalars.allSatisfy {
+            0x20..<0x7f ~= $0.value || ![.control, .format, .unassigned].contains($0.properties.generalCategory)
+        }
+        return isPrintable ? text : nil
     }
 }
 

@@ -65,7 +65,7 @@ final class TablePrinting {
         isWanted = condition != nil
         lacksNames = if case .undecidable = rows { true } else { false }
         hasJSON = map.columns.contains { $0.type == .json }
-        sql = isForSQL && isWanted ? RedoTable(map) : nil
+        sql = isForSQL && isWanted ? texts.redoTable(for: map) : nil
     }
 
     /// Reports that negative numbers of the table may be large unsigned numbers.

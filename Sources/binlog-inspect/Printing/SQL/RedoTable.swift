@@ -3,6 +3,21 @@ import Common
 
 /// The parts of the SQL for repeating row changes that are the same for all rows of a table. They are made once for a TABLE_MAP.
 final class RedoTable {
+    /// The parts that are the same for all tables with the same columns, apart from the name in ``parts``.
+    struct Columns {
+        fileprivate let parts: TableSQL
+        fileprivate let comparisons: [ColumnComparison]
+        fileprivate let closesCondition: [Bool]
+        fileprivate let isGenerated: [Bool]
+
+        init(_ map: TableMapEvent) {
+            comparisons = map.columns.map { ColumnComparison($0) }
+            parts = TableSQL(map, comparisons)
+            closesCondition = comparisons.map { !$0.ending(isKey: false).isEmpty }
+            isGenerated = map.columns.map { $0.isGenerated || $0.isHidden }
+        }
+    }
+
     private let map: TableMapEvent
     private let parts: TableSQL
     /// Whether the binlog names all columns.
@@ -29,8 +44,8 @@ final class RedoTable {
     /// The JSON columns that statements write or compare.
     private let jsonColumns: [Int]
     private var hasReportedZone = false
-    /// For inserts, updates and deletes, the last round of ``TriggerChecks`` that has had one.
-    private var checkedRounds: SIMD3<Int> = SIMD3(repeating: -1)
+    /// Made when the first row is printed.
+    var triggerChecks: TriggerChecks.Table?
     /// Integer columns for which the binlog does not say whether they are unsigned.
     private let unsignedUnknown: [Int]
 
@@ -44,9 +59,9 @@ final class RedoTable {
     private(set) var conditionIndices: [Int] = []
     private(set) var conditionLabels: ColumnLabels
 
-    init(_ map: TableMapEvent) {
-        let comparisons = map.columns.map { ColumnComparison($0) }
-        let parts = TableSQL(map, comparisons)
+    init(_ map: TableMapEvent, _ columns: Columns) {
+        var parts = columns.parts
+        parts.setName(of: map)
         self.map = map
         self.parts = parts
         isNamed = map.columns.allSatisfy { $0.name != nil }
@@ -57,9 +72,8 @@ final class RedoTable {
         assignments = parts.assignments
         changesByItself = parts.changesByItself
         conditionLabels = parts.conditions.whole
-        closesCondition = comparisons.map { !$0.ending(isKey: false).isEmpty }
-        isGenerated = map.columns.map { $0.isGenerated || $0.isHidden }
-        zoned = ZonedTable(map, parts, comparisons, isUndone: false)
+        (closesCondition, isGenerated) = (columns.closesCondition, columns.isGenerated)
+        zoned = ZonedTable(map, parts, columns.comparisons, isUndone: false)
         jsonColumns = map.columns.indices.filter { map.columns[$0].type == .json && !map.columns[$0].isGenerated }
         hasGenerated = isGenerated.contains(true)
         unsignedUnknown = map.columns.indices.filter { map.columns[$0].isUnsigned == nil && map.columns[$0].type.isInteger }
@@ -104,11 +118,6 @@ final class RedoTable {
             guard let index = rows.afterIndex(of: column), let value = rows.after(index).integer else { continue }
             if Int64(bitPattern: value) < 0 { throw unknown("whether its column \(column + 1) is unsigned") }
         }
-    }
-
-    /// Records that the triggers for a kind of change are checked. Returns false if that was recorded before in the same round.
-    func recordCheck(of kind: ChangeKind, in round: Int) -> Bool {
-        exchange(&checkedRounds[kind == .insert ? 0 : kind == .update ? 1 : 2], with: round) != round
     }
 
     /// Reports that the time zone of the table's writers is not known.
