@@ -32,7 +32,8 @@ final class SQLFile: @unchecked Sendable {  // Only the thread whose turn it is 
         try append("\(saved.saving)\(RowSession.checkConstraints(SavedVariables.save));\n")
         // This sets the character set of the client. With another one, the client can take a byte inside a character for a quote.
         try append("\\C utf8mb4\n")
-        try append(UndoScript.session.map { "\($0);\n" }.joined() + (guards?.text ?? ""))
+        try append(UndoScript.session.map { "\($0);\n" }.joined())
+        try guards?.write { (text) throws(ToolError) in try append(text) }
     }
 
     func append(_ statements: RawSpan) throws(ToolError) { try file.write(statements) }

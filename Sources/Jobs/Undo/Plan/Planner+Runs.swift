@@ -69,7 +69,13 @@ extension RunProgress {
         // Servers with binlog_format=MIXED log these as statements.
         if begins(with: "INSERT INTO kingbus_flashback.progress VALUES (") { return true }
         if begins(with: "UPDATE kingbus_flashback.progress SET undone=") { return true }
-        guard let statement = TableStatement(query, isMariaDB: isMariaDB) else { return false }
+        // Parsing takes long, and most statements do not name the database.
+        let name = Array(database.utf8)
+        var isNamed = query.database.string == database
+        for start in 0..<text.byteCount where text.byte(at: start) == name[0] && text.extracting(droppingFirst: start).begins(with: name) {
+            isNamed = true
+        }
+        guard isNamed, let statement = TableStatement(query, isMariaDB: isMariaDB) else { return false }
         let tables = statement.tables
         return !(tables.isEmpty && statement.databases.isEmpty) && statement.databases.allSatisfy { $0 == database }
             && tables.allSatisfy { $0.database == database && [tableName, memoryTableName].contains($0.table) }

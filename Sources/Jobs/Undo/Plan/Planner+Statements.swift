@@ -78,7 +78,7 @@ extension Planner {
     private mutating func keep(_ query: borrowing QueryEvent, _ kind: ChangeKind, at offset: UInt64, _ input: PlannedInput) {
         guard !undone.isEmpty else { return }
         let changed = ChangedTables(of: query, options.rewrite)
-        let isRelated = undone.firstChanges.contains { changed.mayInclude(database: $0.database, table: $0.table) }
+        let isRelated = undone.mayInclude(changed)
         guard isRelated || kind == .statement else { return }
         if !options.mustBeTail, Self.leavesRows(query, changed) { return }
         if kind == .statement { plan.keepsLaterRows = true }

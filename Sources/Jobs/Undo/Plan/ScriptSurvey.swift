@@ -3,7 +3,7 @@ import Common
 /// What rollback SQL does to each table. The script's guards are made from it, and are written before its first statement.
 struct ScriptSurvey {
     /// What is undone in one table.
-    struct Table {
+    struct Table: Hashable {
         /// The columns that statements may name. A name can occur with several definitions.
         var columns: Set<TableMapEvent.Column> = []
         var keyColumns: Set<String> = []
@@ -41,14 +41,14 @@ struct ScriptSurvey {
         }
 
         mutating func formUnion(_ other: Table) {
-            columns.formUnion(other.columns)
-            keyColumns.formUnion(other.keyColumns)
+            columns.share(other.columns)
+            keyColumns.share(other.keyColumns)
             kinds.formUnion(other.kinds)
             uncheckedKinds.formUnion(other.uncheckedKinds)
             changedColumns.formUnion(other.changedColumns)
             hasLoggedCascades = hasLoggedCascades || other.hasLoggedCascades
             lacksKey = lacksKey || other.lacksKey
-            insertedColumns.formUnion(other.insertedColumns)
+            insertedColumns.share(other.insertedColumns)
             decimals.merge(other.decimals, uniquingKeysWith: max)
             needsRollback = needsRollback || other.needsRollback
             companions.formUnion(other.companions)
@@ -73,6 +73,11 @@ struct ScriptSurvey {
         lacksNames = lacksNames || other.lacksNames
         updatedRowCount += other.updatedRowCount
     }
+}
+
+extension Set {
+    /// Like `formUnion`, but a set that is empty or equal needs no memory of its own.
+    fileprivate mutating func share(_ other: Set) { if isEmpty { self = other } else if self != other { formUnion(other) } }
 }
 
 extension TableMapEvent.Column {

@@ -1,3 +1,4 @@
+import BinlogInput
 import Common
 
 /// The tables in which something is undone, and what was reported about them.
@@ -7,6 +8,8 @@ struct UndoneTables {
     private(set) var labelled: Set<String> = []
     /// The first change in each table.
     private(set) var firstChanges: [(database: String, table: String, order: UInt64)] = []
+    /// The indices in ``firstChanges``, by the database in lower case.
+    private var databases: [String: [Int]] = [:]
     /// For each table, the tables to which its foreign keys refer.
     private var parents: [String: [String]] = [:]
     /// Tables in which rows are inserted again or get their old values.
@@ -41,6 +44,7 @@ struct UndoneTables {
         guard names.insert(table.name).inserted else { return false }
         if table.map.columns.contains(where: { [.enumeration, .set].contains($0.type) }) { labelled.insert(table.name) }
         if table.map.primaryKey.isEmpty { hasKeylessTable = true }
+        databases[table.map.database.lowercased(), default: []].append(firstChanges.count)
         firstChanges.append((table.map.database, table.map.table, order))
         for (child, _) in table.foreignKeys { parents[child, default: []].append(table.name) }
         return true
@@ -52,7 +56,16 @@ struct UndoneTables {
         labelled.subtract(last)
         refilled.subtract(last)
         overwritten.subtract(last)
+        for change in firstChanges.suffix(last.count) { databases[change.database.lowercased()]?.removeLast() }
         firstChanges.removeLast(last.count)
+    }
+
+    /// Whether a statement may have changed one of the tables.
+    func mayInclude(_ changed: ChangedTables) -> Bool {
+        guard case .named(let names) = changed else { return !isEmpty }
+        return names.lazy.flatMap { databases[$0.database.lowercased()] ?? [] }.contains {
+            changed.mayInclude(database: firstChanges[$0].database, table: firstChanges[$0].table)
+        }
     }
 
     mutating func beginTransaction() { if !held.isEmpty { held.removeAll(keepingCapacity: true) } }

@@ -3,8 +3,22 @@ import Common
 
 /// Stops rollback SQL if a column is missing, or cannot hold its former values any more. Strict mode is not enough: a server rounds
 /// numbers and times without an error. A column that was only widened passes.
-enum ColumnGuard {
-    static func make(for table: TableName, _ survey: ScriptSurvey.Table) -> ScriptGuards.Guard {
+struct ColumnGuard {
+    private static let maxKnown = 4096
+
+    /// The results of ``comparison(for:)``. A site with a database for each customer has thousands of equal tables.
+    private var known: [ScriptSurvey.Table: String] = [:]
+
+    mutating func make(for table: TableName, _ survey: ScriptSurvey.Table) -> ScriptGuards.Guard {
+        let comparison = known[survey] ?? Self.comparison(for: survey)
+        if known.count < Self.maxKnown { known[survey] = comparison }
+        return ScriptGuards.Guard(
+            if: "(SELECT COUNT(*) FROM information_schema.COLUMNS WHERE \(ScriptGuards.condition(table))\(comparison)",
+            "This table was altered, or this account cannot read it. Use flashback --repair: \(table.quoted)")
+    }
+
+    /// The end of the query for the columns that fit, and the test of their number.
+    private static func comparison(for survey: ScriptSurvey.Table) -> String {
         var demands: [String: Set<String>] = [:]
         for column in survey.columns where !column.isGenerated && survey.names(column) {
             if let name = column.name { demands[name, default: []].formUnion(conditions(for: column)) }
@@ -14,10 +28,7 @@ enum ColumnGuard {
         let fits = demands.sorted { $0.key < $1.key }.map { name, conditions in
             "\n  OR " + (["COLUMN_NAME=\(ScriptGuards.literal(name))"] + conditions.sorted()).joined(separator: " AND ")
         }
-        return ScriptGuards.Guard(
-            if: "(SELECT COUNT(*) FROM information_schema.COLUMNS WHERE \(ScriptGuards.condition(table)) AND (0\(fits.joined())))"
-                + "<\(demands.count)",
-            "This table was altered, or this account cannot read it. Use flashback --repair: \(table.quoted)")
+        return " AND (0\(fits.joined())))<\(demands.count)"
     }
 
     private static let integerTypes: [(type: ColumnType, name: String)] = [

@@ -60,34 +60,43 @@ struct ScriptGuards: Sendable {
         "\(database)=\(literal(table.database)) AND \(name)=\(literal(table.table))"
     }
 
-    /// The SQL between the session's settings and the first transaction.
-    var text: String {
-        let guards = [Self.binlogFormat] + tables.flatMap { self.guards(for: $0.name, $0.table) } + foreignKeys.guards
-        let assignments =
-            [TriggerPrivilege.accountAssignment, mode] + tables.flatMap { stamps(of: $0.name, $0.table) } + foreignKeys.assignments
-        // A query inside of SET would lock all rows that it reads.
-        let queries = survey.restoredRows.sorted { $0.key < $1.key }.map { name, conditions in
-            let found = conditions.map { "EXISTS(SELECT 1 FROM \(name.quoted) WHERE \($0))" }.joined(separator: "\n  AND ")
-            return "SELECT @kingbus_passed+1,\(found)\n  INTO @kingbus_passed,\(ScriptVariable.hasRestoredRows(of: name));\n"
-        }
+    /// Passes on the SQL between the session's settings and the first transaction. It has several kilobytes for each table.
+    func write(to append: (String) throws(ToolError) -> Void) throws(ToolError) {
         // Each statement counts itself, so that an error of any kind prevents all writes.
-        let count = "@kingbus_passed=@kingbus_passed+1"
-        return """
+        var count = 0
+        func set(_ assignments: [String]) throws(ToolError) {
+            count += assignments.count
+            try append(assignments.map { "SET @kingbus_passed=@kingbus_passed+1,\($0);\n" }.joined())
+        }
+        func check(_ guards: [Guard]) throws(ToolError) {
+            try set(guards.map { "@@SESSION.sql_safe_updates=IFNULL(CONCAT('Nothing was changed. ',\($0.sql)),'OFF')" })
+        }
+        try append(
+            """
             # Checks. The first one fails if this session has an open transaction.
             SET TRANSACTION READ WRITE;
             SET @kingbus_passed=ROW_COUNT(),@@SESSION.group_concat_max_len=1048576;
 
-            """
-                + assignments.map { "SET \(count),\($0);\n" }.joined() + queries.joined()
-                + guards.map { "SET \(count),@@SESSION.sql_safe_updates=IFNULL(CONCAT('Nothing was changed. ',\($0.sql)),'OFF');\n" }
-                .joined()
-                + "SET @@SESSION.sql_mode=\(Self.strictMode),@@SESSION.foreign_key_checks=1;\n"
-                + StatementChain.start(if: "@kingbus_passed=\(assignments.count + queries.count + guards.count)")
+            """)
+        try set([TriggerPrivilege.accountAssignment, mode] + tables.flatMap { stamps(of: $0.name, $0.table) } + foreignKeys.assignments)
+        // A query inside of SET would lock all rows that it reads.
+        for (name, conditions) in survey.restoredRows.sorted(by: { $0.key < $1.key }) {
+            let found = conditions.map { "EXISTS(SELECT 1 FROM \(name.quoted) WHERE \($0))" }.joined(separator: "\n  AND ")
+            try append("SELECT @kingbus_passed+1,\(found)\n  INTO @kingbus_passed,\(ScriptVariable.hasRestoredRows(of: name));\n")
+            count += 1
+        }
+        try check([Self.binlogFormat])
+        var columnGuard = ColumnGuard()
+        for (name, table) in tables { try check([columnGuard.make(for: name, table)] + guards(for: name, table)) }
+        try check(foreignKeys.guards)
+        try append(
+            "SET @@SESSION.sql_mode=\(Self.strictMode),@@SESSION.foreign_key_checks=1;\n"
+                + StatementChain.start(if: "@kingbus_passed=\(count)")
                     + """
                     SELECT 'Undoing transactions. After an error, those above its line stay undone; use flashback --repair for the rest.' \
                     AS flashback FROM DUAL WHERE @kingbus_ok;
 
-                    """
+                    """)
     }
 
     /// A replica would evaluate `ROW_COUNT()` in its own session.
@@ -120,7 +129,7 @@ struct ScriptGuards: Sendable {
     }
 
     private func guards(for name: TableName, _ table: ScriptSurvey.Table) -> [Guard] {
-        var guards = [ColumnGuard.make(for: name, table)]
+        var guards: [Guard] = []
         if table.needsRollback {
             let reason = "This table cannot roll back after a conflict. Check its rows with flashback --verify, then use --plain"
             guards.append(Guard(if: Self.cannotRollBack(name), "\(reason): \(name.quoted)"))

@@ -24,6 +24,21 @@ struct Surveyor {
         }
     }
 
+    /// All that determines the columns which a survey takes from an event.
+    private struct Layout: Hashable {
+        let columns: [TableMapEvent.Column]
+        let primaryKey: [TableMapEvent.KeyPart]
+        let hasGeneratedKey: Bool
+        let isInsert: Bool
+        /// The bitmaps of the columns in the row images.
+        let before: [UInt8]?
+        let after: [UInt8]?
+    }
+
+    private static let maxLayouts = 4096
+
+    /// Equal tables of thousands of databases share these sets of columns.
+    private var layouts: [Layout: ScriptSurvey.Table] = [:]
     /// False inside a transaction of tables that cannot roll back.
     private var canRollBack: Bool = true
     /// The table of the first row in such a transaction.
@@ -92,16 +107,25 @@ struct Surveyor {
         }
     }
 
-    private mutating func record(_ event: RowsEvent, _ head: Head, of map: TableMapEvent) {
+    private mutating func add(_ layout: Layout) -> ScriptSurvey.Table {
         var table = ScriptSurvey.Table()
-        for (index, column) in map.columns.enumerated() where !column.isHidden {
-            let isPresent = event.hasBefore && event.beforeColumns[bit: index] || event.hasAfter && event.afterColumns[bit: index]
+        for (index, column) in layout.columns.enumerated() where !column.isHidden {
+            let isPresent = layout.before?[bit: index] == true || layout.after?[bit: index] == true
             // A server can be set to hide its generated primary key from information_schema.
-            let mayBeHidden = index == 0 && map.hasGeneratedKey
+            let mayBeHidden = index == 0 && layout.hasGeneratedKey
             if isPresent, !mayBeHidden, column.name != nil { table.columns.insert(column) }
         }
-        if head.action == .insert { table.insertedColumns = Set(map.columns.compactMap(\.name)) }
-        table.keyColumns = Set(map.primaryKey.compactMap { map.columns[$0.column].name })
+        if layout.isInsert { table.insertedColumns = Set(layout.columns.compactMap(\.name)) }
+        table.keyColumns = Set(layout.primaryKey.compactMap { layout.columns[$0.column].name })
+        if layouts.count < Self.maxLayouts { layouts[layout] = table }
+        return table
+    }
+
+    private mutating func record(_ event: RowsEvent, _ head: Head, of map: TableMapEvent) {
+        let layout = Layout(
+            columns: map.columns, primaryKey: map.primaryKey, hasGeneratedKey: map.hasGeneratedKey, isInsert: head.action == .insert,
+            before: event.hasBefore ? event.beforeColumns : nil, after: event.hasAfter ? event.afterColumns : nil)
+        var table = layouts[layout] ?? add(layout)
         table.lacksKey = map.primaryKey.isEmpty || map.primaryKey.contains { map.columns[$0.column].isGenerated }
         table.kinds = [head.action]
         if event.wasUnchecked { table.uncheckedKinds = table.kinds }
