@@ -286,6 +286,8 @@ struct BinlogInspect: ParsableCommand {
         if follow {
             options.follows = true
             _ = FollowWatch(options.stopper)
+        } else if format != .json, logLevel.includes(.notice) {
+            TerminalLine.showElapsedTime(of: "binlog-inspect")
         }
         options.print = PrintOptions(
             format: history == nil || format != .text ? format.options : .history, rows: try rowFilter(), limit: limit,
@@ -300,6 +302,7 @@ struct BinlogInspect: ParsableCommand {
         options.print.inputArguments = archive.arguments + secret.arguments
         options.print.cluster = cluster
         options.hints.ignoresCase = lowerCaseTableNames?.ignoresCase
+        options.hints.followsForeignKeys = false
         options.print.notices = WarnOnce { [logLevel] line in LogLevel.warning.logLine(line, tool: "binlog-inspect", threshold: logLevel) }
         var clusterInput: ClusterInput?
         do throws(ToolError) {

@@ -12,30 +12,39 @@ struct Surveyor {
     }
 
     private final class Seen {
-        /// It is kept so that no other plan gets its address.
-        let plan: RowPlan
         let name: TableName
         let hasReferencedFlag: Bool
         @exclusivity(unchecked) var heads: [Head] = []
         @exclusivity(unchecked) var values: ValueSurvey
 
         init(_ plan: RowPlan) {
-            self.plan = plan
             name = TableName(plan.table)
             hasReferencedFlag = plan.table.hasReferencedFlag
             values = ValueSurvey(plan.table)
         }
     }
 
-    private static let maxPlans = 1024
+    /// All that determines the columns which a survey takes from an event.
+    private struct Layout: Hashable {
+        let columns: [TableMapEvent.Column]
+        let primaryKey: [TableMapEvent.KeyPart]
+        let hasGeneratedKey: Bool
+        let isInsert: Bool
+        /// The bitmaps of the columns in the row images.
+        let before: [UInt8]?
+        let after: [UInt8]?
+    }
 
+    private static let maxLayouts = 4096
+
+    /// Equal tables of thousands of databases share these sets of columns.
+    private var layouts: [Layout: ScriptSurvey.Table] = [:]
     /// False inside a transaction of tables that cannot roll back.
     private var canRollBack: Bool = true
     /// The table of the first row in such a transaction.
     private var firstTable: TableName?
     private var survey = ScriptSurvey()
-    private var seen: [ObjectIdentifier: Seen] = [:]
-    private var last: Seen?
+    private var seen: PlanCache<Seen> = PlanCache()
     /// The server whose TABLE_MAP events show which tables are referenced; nil if none does.
     private var flaggingServerID: UInt32?
     /// The tables with the flag for referenced tables that the open statement has changed.
@@ -68,7 +77,7 @@ struct Surveyor {
 
     /// - Returns: Whether all rows were read.
     mutating func record(_ bytes: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) -> Bool {
-        let table = find(plan.plan)
+        let table = seen.value(for: plan.plan) { Seen(plan.plan) }
         let head = Head(
             action: plan.event.action.kind, flags: plan.event.flags,
             mayBeParent: table.hasReferencedFlag || header.serverID != flaggingServerID, canRollBack: canRollBack)
@@ -79,7 +88,7 @@ struct Surveyor {
         if table.hasReferencedFlag, !flagged.contains(where: { $0 === table }) { flagged.append(table) }
         if !canRollBack { try countRows(bytes, plan, of: table.name) }
         guard table.values.needsRows(of: head.action) else { return false }
-        if try table.values.record(bytes, plan) {
+        if try table.values.record(bytes, plan, updatedRowCount: &survey.updatedRowCount) {
             survey.tables[table.name, default: ScriptSurvey.Table()].formUnion(table.values.findings(in: plan.plan.table))
         }
         return true
@@ -98,24 +107,25 @@ struct Surveyor {
         }
     }
 
-    private mutating func find(_ plan: RowPlan) -> Seen {
-        if let last, last.plan === plan { return last }
-        if seen.count >= Self.maxPlans { seen.removeAll() }
-        let found = seen[ObjectIdentifier(plan)] ?? Seen(plan)
-        (seen[ObjectIdentifier(plan)], last) = (found, found)
-        return found
+    private mutating func add(_ layout: Layout) -> ScriptSurvey.Table {
+        var table = ScriptSurvey.Table()
+        for (index, column) in layout.columns.enumerated() where !column.isHidden {
+            let isPresent = layout.before?[bit: index] == true || layout.after?[bit: index] == true
+            // A server can be set to hide its generated primary key from information_schema.
+            let mayBeHidden = index == 0 && layout.hasGeneratedKey
+            if isPresent, !mayBeHidden, column.name != nil { table.columns.insert(column) }
+        }
+        if layout.isInsert { table.insertedColumns = Set(layout.columns.compactMap(\.name)) }
+        table.keyColumns = Set(layout.primaryKey.compactMap { layout.columns[$0.column].name })
+        if layouts.count < Self.maxLayouts { layouts[layout] = table }
+        return table
     }
 
     private mutating func record(_ event: RowsEvent, _ head: Head, of map: TableMapEvent) {
-        var table = ScriptSurvey.Table()
-        for (index, column) in map.columns.enumerated() where !column.isHidden {
-            let isPresent = event.hasBefore && event.beforeColumns[bit: index] || event.hasAfter && event.afterColumns[bit: index]
-            // A server can be set to hide its generated primary key from information_schema.
-            let mayBeHidden = index == 0 && map.hasGeneratedKey
-            if isPresent, !mayBeHidden, column.name != nil { table.columns.insert(column) }
-        }
-        if head.action == .insert { table.insertedColumns = Set(map.columns.compactMap(\.name)) }
-        table.keyColumns = Set(map.primaryKey.compactMap { map.columns[$0.column].name })
+        let layout = Layout(
+            columns: map.columns, primaryKey: map.primaryKey, hasGeneratedKey: map.hasGeneratedKey, isInsert: head.action == .insert,
+            before: event.hasBefore ? event.beforeColumns : nil, after: event.hasAfter ? event.afterColumns : nil)
+        var table = layouts[layout] ?? add(layout)
         table.lacksKey = map.primaryKey.isEmpty || map.primaryKey.contains { map.columns[$0.column].isGenerated }
         table.kinds = [head.action]
         if event.wasUnchecked { table.uncheckedKinds = table.kinds }
