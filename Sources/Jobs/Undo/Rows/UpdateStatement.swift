@@ -93,21 +93,33 @@ struct UpdateStatement: ~Copyable {
     /// The rows without a branch keep their value.
     private static func endCase(_ position: Int, _ run: ArraySlice<RowWriter.Write>, _ layout: ProofTable, into sink: inout ByteSink) {
         if run.contains(where: { !$0.assigned.contains(position) }) {
-            let column = layout.columns[position]
-            // All results need the type of the literals.
-            switch layout.map.columns[column.index].type {
-            case .bit: sink.append(utf8: " ELSE \(column.name)|0")
-            case .vector: sink.append(utf8: " ELSE CAST(\(column.name) AS BINARY)")
-            default: sink.append(utf8: " ELSE \(column.name)")
-            }
+            let (before, after) = conversion(position, layout)
+            sink.append(utf8: " ELSE \(before)\(layout.columns[position].name)\(after)")
         }
         sink.append(" END")
     }
 
     private mutating func appendResult(_ position: Int, of change: Int, _ layout: ProofTable, into sink: inout ByteSink) {
+        let (before, after) = Self.conversion(position, layout)
+        sink.append(utf8: before)
         appendOld(position, of: change, into: &sink)
-        // A small BIT value is a string of bits, and a large one is a number. A CASE would turn the number into digits.
-        if layout.map.columns[layout.columns[position].index].type == .bit { sink.append("|0") }
+        sink.append(utf8: after)
+    }
+
+    /// The SQL around each result of a CASE that gives all of them one type.
+    private static func conversion(_ position: Int, _ layout: ProofTable) -> (before: String, after: String) {
+        let column = layout.map.columns[layout.columns[position].index]
+        switch column.type {
+        // A small value is a string of bits, and a large one is a number. A CASE would turn the number into digits.
+        case .bit: return ("", "|0")
+        // ASCII literals have the collation of the session, and others that of their charset. A server may refuse to mix them.
+        case .enumeration, .set,
+            _ where ColumnComparison(column).isText:
+            return ("CAST(", " AS BINARY)")
+        // The literals are binary strings, which a server does not mix with the column.
+        case .vector: return ("CAST(", " AS BINARY)")
+        default: return ("", "")
+        }
     }
 
     private mutating func appendOld(_ position: Int, of change: Int, into sink: inout ByteSink) {

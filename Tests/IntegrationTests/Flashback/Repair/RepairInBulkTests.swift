@@ -120,6 +120,7 @@ extension RepairedServer {
             ("BIT(64)", "IF(i%2, i, ~i)", "1", "@+0"), ("JSON", "JSON_ARRAY(i*1.50, 'a')", "'{}'", "@, JSON_TYPE(JSON_EXTRACT(@, '$[0]'))"),
             ("BLOB", "CONCAT(x'00ff', i)", "''", "HEX(@)"), ("GEOMETRY", "POINT(i, 0.1)", "POINT(0, 0)", "HEX(@)"),
             ("VARCHAR(9) CHARSET latin1", "ELT(i%4+1, 'a', 'A', 'a ', _latin1 x'e4')", "'b'", "HEX(@)"),
+            ("TEXT CHARSET utf8mb4", "IF(i<20, _utf8mb4 x'c3a4', i)", "''", "HEX(@)"), ("SET('a','b')", "i%4", "'a'", "@+0"),
             ("ENUM('2','1')", "i%2+1", "NULL", "@+0"), ("YEAR", "IF(i%2, 0, 2000)", "1999", "@+0"),
             ("DATETIME(3)", "'2020-01-01'+INTERVAL i*1000 MICROSECOND", "'2021-01-01'", "@"),
         ]
