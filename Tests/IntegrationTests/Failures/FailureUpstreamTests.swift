@@ -106,6 +106,9 @@ extension IntegrationTests {
             #expect(blocked.executedGTIDSet == held)
 
             let (ctl, start) = (try Repository.program("kingbus-ctl"), ["upstream", "start", "--admin", behind.adminURL])
+            try await Command.succeed(ctl, ["upstream", "stop", "--yes", "--admin", behind.adminURL])
+            try await Command.succeed(ctl, start)
+            #expect(try await behind.waitForUpstream("blocked", alert: "upstream_anonymous_transaction").executedGTIDSet == held)
             let refused = try await Command.run(ctl, start)
             #expect(refused.status == .code(64) && refused.errors.contains("without a GTID"), "\(refused.errors)")
             try await Command.succeed(ctl, start + ["--yes"])

@@ -39,8 +39,10 @@ struct UpstreamAPI: UpstreamBackend {
                     hint: "Set one with kingbus-ctl upstream set mysql://user@host:3306.")
             }
             try settings.checkPrimaryIsOpen()
+            // Lifting this block skips a transaction. While the upstream is stopped, no alert shows it, so the operator has not decided that.
+            let keptCode = settings.upstream.isStarted ? nil : AlertCode.upstreamAnonymousTransaction.rawValue
             settings.upstream.isStarted = true
-            settings.upstream.blocks = []
+            settings.upstream.blocks.removeAll { $0.code != keptCode }
         }
         upstream.tryAgain()
         return upstreamAnswer()
