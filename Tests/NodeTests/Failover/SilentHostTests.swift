@@ -76,13 +76,16 @@ struct SilentHostTests {
     }
 
     @Test func `a node that is cut off stops sending clients to the primary when the others may have replaced a silent host`() {
-        func accepts(age: Double, late: Set<String>, probesHost: Bool = true) -> Bool {
+        func accepts(age: Double, late: Set<String>, probesHost: Bool = true, down: String = "") -> Bool {
             let view = ServerSamples.overview { $0.failover.policy.probesHost = probesHost }.view
             var check = HealthCheck(settings: view.settings, log: view.log, response: .init(facts: view["db1"].facts!, queriedAt: .now()))
             (check.logAgeSeconds, check.allFacts, check.late) = (age, view.allFacts, late)
+            check.allFacts[down] = nil
             return check.reasonNotToWrite(to: "db1") == nil
         }
         #expect([1.4, 1.5, 3.9, 4].map { accepts(age: $0, late: ["db2"]) } == [true, false, false, true])
+        // This node's own link was out for a moment, or a candidate is down while a report is late.
+        #expect(accepts(age: 2, late: ["db1", "db2"]) && accepts(age: 2, late: ["db2"], down: "db2"))
         #expect(accepts(age: 2, late: []) && accepts(age: 2, late: ["db2"], probesHost: false))
     }
 

@@ -31,9 +31,7 @@ package struct HealthCheck: Sendable {
     package func reasonNotToWrite(to name: String, isWritableForOthers: @autoclosure () -> Bool = false) -> String? {
         guard let server = settings[name] else { return "it is not registered" }
         guard settings.openPrimary?.name == name else { return "it is not the primary" }
-        // The other nodes may have failed over after this time. Neither an older log nor an older response shows that they have not.
-        let seconds = settings.policy.silentHostMilliseconds.map { Double($0) / 1000 } ?? Double(settings.policy.detectSeconds)
-        guard logAgeSeconds < seconds || isPrimaryUnrivalled(ignoring: logAgeSeconds < Self.expirySeconds ? late : []) else {
+        guard logAgeSeconds < Double(settings.policy.detectSeconds) || isPrimaryUnrivalled, !isCutOffWithPrimary else {
             return "this node is cut off from the cluster, and another server may be the primary by now"
         }
         guard let latest = response else { return isWritableForOthers() ? nil : "it does not respond" }
@@ -84,18 +82,30 @@ package struct HealthCheck: Sendable {
         guard lag <= maxLag else { return "it lags by \(lag) s" }
         // Lag is measured against this node's log. If that log is old, the result counts only if the primary has committed nothing since.
         guard logAgeSeconds >= max(LogMoment.currentSeconds, Double(maxLag)) else { return nil }
-        let isLogComplete = isPrimaryUnrivalled() && settings.openPrimary.flatMap { allFacts[$0.name] }?.executed.isSubset(of: log) == true
+        let isLogComplete = isPrimaryUnrivalled && settings.openPrimary.flatMap { allFacts[$0.name] }?.executed.isSubset(of: log) == true
         return isLogComplete ? nil : "its lag is unknown because this node is cut off from the cluster"
     }
 
     /// Whether each server that could have replaced the primary is seen to be read-only, and to have committed nothing that the log lacks.
-    /// The responses of the servers in `ignored` do not count.
-    private func isPrimaryUnrivalled(ignoring ignored: Set<String> = []) -> Bool {
+    private var isPrimaryUnrivalled: Bool {
         guard let primary = settings.openPrimary else { return false }
         return settings.servers.allSatisfy { server in
             guard server.name != primary.name, server.priority > 0 else { return true }
             guard let facts = allFacts[server.name], facts.serverUUID == server.serverUUID, facts.isReadOnly else { return false }
-            return !ignored.contains(server.name) && facts.executed.committed(at: server.serverUUID).isSubset(of: log)
+            return facts.executed.committed(at: server.serverUUID).isSubset(of: log)
+        }
+    }
+
+    /// Whether the other nodes may already have replaced the primary, because its host is silent to them: the primary still responds to
+    /// this node, but the nodes and a candidate have just stopped. A late report alone must not take the primary out, even if a candidate
+    /// is down, because a load balancer then ends all of its sessions.
+    private var isCutOffWithPrimary: Bool {
+        guard let milliseconds = settings.policy.silentHostMilliseconds, let primary = settings.openPrimary?.name, !late.contains(primary),
+            logAgeSeconds >= Double(milliseconds) / 1000, logAgeSeconds < Self.expirySeconds
+        else { return false }
+        return settings.servers.contains { server in
+            guard server.name != primary, server.priority > 0, let facts = allFacts[server.name] else { return false }
+            return late.contains(server.name) || !facts.isReadOnly
         }
     }
 }
