@@ -25,7 +25,8 @@ import Testing
         var scratch = ComparisonScratch()
         var truths: [Truth] = []
         for text in conditions {
-            var compiler = ConditionCompiler(try RowCondition(parsing: text), map, indices: [0])
+            let condition = try RowCondition(parsing: text)
+            var compiler = ConditionCompiler(condition, map, indices: condition.columns.map { _ in 0 })
             var expression = try compiler.compile()
             if case .any(let parts) = expression, parts.count == 1 { expression = parts[0] }
             if case .test(let test) = expression { truths.append(test.truth(of: rows.after(0), &scratch)) }

@@ -3,7 +3,7 @@ import Synchronization
 
 /// A test that is prepared for the type of its column, in whichever table.
 struct CompiledTest: Sendable {
-    /// The index of the column in the condition.
+    /// The index of the column in the condition, at its first mention.
     let column: Int
     let test: ValueTest
 }

@@ -56,8 +56,11 @@ struct ConditionCompiler {
             for word in known.words { noteName(word) }
             return known.tests
         }
+        // The condition has a column for each mention of a name.
+        let names = condition.columns.map(\.parts)
+        let firstMentions = Dictionary(zip(names, names.indices)) { first, _ in first }
         let tests = try expression.map { (test) throws(RowCondition.ParseError) in
-            CompiledTest(column: test.column, test: try self.test(test))
+            CompiledTest(column: firstMentions[names[test.column]] ?? test.column, test: try self.test(test))
         }.joiningEqualities
         // Hints name the table, so each table needs its own.
         if hints.isEmpty { condition.compilations?.add((tests, words), for: columns) }
