@@ -36,6 +36,37 @@ import Testing
         #expect(!text.contains("Unknown whether"))
     }
 
+    @Test("rows are decoded by the TABLE_MAP of their statement, whichever tables have the flag for foreign keys")
+    func flagsByTurns() throws {
+        var script = BinlogScript()
+        let statements: [(name: String, flags: UInt8)] = [("a", 3), ("a", 1), ("a", 3), ("b", 1), ("a", 3), ("b", 3), ("a", 1)]
+        for (number, statement) in statements.enumerated() {
+            var mapped = BinlogScript()
+            mapped.table(1, statement.name, names: ["id"], key: [0])
+            var body = try #require(ReadEvent.all(mapped.bytes).last).body
+            body[6] = statement.flags
+            script.begin()
+            script.add(.tableMap, body)
+            script.table(2, "c", names: ["id"], key: [0])
+            script.rows(.deleteRows, 2, isLast: false, [[UInt8(number)]])
+            script.rows(.deleteRows, 1, [[UInt8(number)]])
+            script.commit()
+        }
+        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        let restored = text.matches(of: #/INSERT INTO `shop`.`(.)` \(`id`\) SELECT (\d)/#).map { "\($0.1)\($0.2)" }
+        #expect(restored.joined(separator: " ") == "a6 c6 b5 c5 a4 c4 b3 c3 a2 c2 a1 c1 a0 c0")
+    }
+
+    @Test("a deleted row without a key shows a second run only if it was not inserted, even many rows earlier", arguments: [true, false])
+    func restoredRow(isInserted: Bool) throws {
+        var script = BinlogScript()
+        Self.add(.writeRows, [[9, 9, isInserted ? 9 : 8]], to: &script, hasKey: false)
+        for price: UInt8 in 1...3 { Self.add(.writeRows, (0..<100).map { [$0, price, 0] }, to: &script, hasKey: false) }
+        Self.add(.deleteRows, [[9, 9, 9]], to: &script, hasKey: false)
+        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        #expect(text.contains("may have run before") != isInserted)
+    }
+
     @Test("a column that only a later row of the UPDATE has changed is restored", arguments: [0, 2])
     func laterColumn(column: Int) throws {
         var script = BinlogScript()

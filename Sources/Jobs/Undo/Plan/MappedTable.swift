@@ -32,6 +32,8 @@ final class MappedTable {
     @exclusivity(unchecked) var isRefilled = false
     /// Whether some of its rows are deleted or get their old values.
     @exclusivity(unchecked) var isOverwritten: Bool = false
+    /// The same table with other flags, if the log has both by turns: see ``TwinDecoder``. Only the form that is mapped has its twin.
+    @exclusivity(unchecked) var twin: MappedTable?
     /// The heads of its last row events. Applications mix INSERTs, UPDATEs and DELETEs.
     @exclusivity(unchecked) private var heads: [JudgedHead] = []
     private static let maxHeads = 8

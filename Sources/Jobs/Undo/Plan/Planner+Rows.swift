@@ -14,6 +14,10 @@ extension Planner {
         if known != nil, tables.isMapped(id) {
             block(at: offset, input, "two tables have the id \(id) in one statement")
         }
+        if let known, let twin = known.twin, twin.has(body: body) {
+            (known.twin, twin.twin) = (nil, known)
+            return tables.map(twin, id)
+        }
         var map: TableMapEvent
         do {
             map = try TableMapEvent(decoding: event, checksum: checksum, tableIDByteCount: idByteCount, isMariaDB: isMariaDB)
@@ -40,6 +44,9 @@ extension Planner {
             map, body: body.array, match: match, foreignKeys: keys.keys, cascadeTargets: keys.cascadeTargets,
             rows: isShadow ? .nothing : wanted, isOfRuns: isOfRuns)
         if isShadow, options.rows.wants(database: map.database, table: map.table) { table.newWarnings = [warningOfShadow(table)] }
+        if let known, known.body.dropFirst(idByteCount + 2) == table.body.dropFirst(idByteCount + 2) {
+            (known.twin, table.twin) = (nil, known)
+        }
         tables.map(table, id)
     }
 

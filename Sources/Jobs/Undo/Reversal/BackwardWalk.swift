@@ -47,7 +47,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private var input: PlannedInput?
     private var layout: EventLayout
     private var isMariaDB = false
-    private var decoder: RowDecoder
+    private var decoder: TwinDecoder
     private let expander = Expander()
     private let payload: ExpandedPayload
 
@@ -134,7 +134,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         payload = ExpandedPayload(maxMemory: options.maxMemory, temporaryFolder: options.temporaryFolder, blockBytes: options.blockBytes)
         migrations = TableMigrations(for: options.target, knowsZone: options.hasWriterZone)
         let format = FormatDescriptionEvent(serverVersion: "", postHeaderLengths: [], checksum: nil)
-        decoder = RowDecoder(format: format, namesLabels: true)
+        decoder = TwinDecoder(format)
         layout = EventLayout(format)
     }
 
@@ -169,7 +169,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         let next = unit.format
         format = next
         input = unit.input
-        decoder = RowDecoder(format: next.description, namesLabels: true)
+        decoder = TwinDecoder(next.description, after: decoder)
         layout = next.layout
         isMariaDB = next.isMariaDB
         lastPlan = nil
@@ -242,6 +242,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                     output.endStatement()
                     output.beginStatement()
                     statementTables.removeAll()
+                    decoder.beginStatement()
                     if statement == 0 { try addTables(tables, checksum) }
                     try addTables(of: index, events, in: bytes, checksum)
                 }
@@ -318,22 +319,22 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
 
     /// Adds a table whose database has its new name.
     private mutating func addNamedTable(_ event: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) {
-        let known = try decoder.knownTable(event, checksum: checksum)
-        if known != nil, !Output.takesTables { return }
-        let table = if let known, let judged = judgedTables.find(known) { judged } else { try decodeTable(event, checksum) }
+        let (key, isKnown) = try decoder.find(event, checksum: checksum)
+        if isKnown, !Output.takesTables { return }
+        let table = if isKnown, let judged = judgedTables.find(key) { judged } else { try decodeTable(event, key: key, checksum) }
         guard table.isWanted, statementTables.insert(table.id) else { return }
         guard let migration = table.migration else { return output.addTable(event, id: table.id, checksum: checksum) }
         let today = migration.tableMapEvent(try EventHeader(decoding: event), tableIDByteCount: layout.tableIDByteCount(.tableMap))
         output.addTable(today.span.bytes, id: migration.map.tableID, checksum: .none)
     }
 
-    private mutating func decodeTable(_ event: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) -> JudgedTable {
+    private mutating func decodeTable(_ event: RawSpan, key: UInt64, _ checksum: ChecksumAlgorithm) throws(CodecError) -> JudgedTable {
         let map = try decoder.addTable(event, checksum: checksum) { [definitions, order] in definitions.complete(&$0, at: order) }
         var table = JudgedTable(id: map.tableID)
         guard Output.takesTables else { return table }
         table.isWanted = isWanted(map)
         if table.isWanted, Output.takesMigratedRows, map.fate != nil { table.migration = migrations.migration(of: map) }
-        judgedTables.insert(table, for: map.tableID, weight: map.columns.count)
+        judgedTables.insert(table, for: key, weight: map.columns.count)
         return table
     }
 
@@ -354,7 +355,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
 
     private mutating func undo(_ event: RawSpan, _ header: EventHeader, _ checksum: ChecksumAlgorithm) throws(ToolError) {
         let found: RowsHead?
-        do throws(CodecError) { found = try decoder.head(of: event, checksum: checksum) } catch { throw Self.damage(error) }
+        do throws(CodecError) { found = try decoder.head(of: event, header.type, checksum: checksum) } catch { throw Self.damage(error) }
         guard let head = found, isWanted(head) else { return }
         guard hasConditions, let condition else { return try undo(event, header, (head.decoded(event, checksum: checksum), head.plan)) }
         try undo(event, header, (head.decoded(event, checksum: checksum), head.plan), where: condition)

@@ -6,18 +6,22 @@ import Common
 struct PlanCache<Value> {
     private var known = TableCache<(plan: RowPlan, value: Value)>(maxCount: RowDecoder.maxTables, maxWeight: RowDecoder.maxColumns)
 
+    /// A table has two plans by turns: see ``TwinDecoder``. An id has 48 bits.
+    @inline(__always)
+    private static func key(_ plan: RowPlan) -> UInt64 { plan.table.tableID << 16 | UInt64(plan.table.flags) }
+
     /// Frees the values. Another file has other plans.
     mutating func removeAll() { known.removeAll() }
 
     @inline(__always)
     mutating func find(_ plan: RowPlan) -> Value? {
-        guard let found = known.find(plan.table.tableID), found.plan === plan else { return nil }
+        guard let found = known.find(Self.key(plan)), found.plan === plan else { return nil }
         return found.value
     }
 
     /// Adds the value of a plan, in the place of that of an earlier plan of its table.
     mutating func insert(_ value: Value, for plan: RowPlan) {
-        known.insert((plan, value), for: plan.table.tableID, weight: plan.table.columns.count)
+        known.insert((plan, value), for: Self.key(plan), weight: plan.table.columns.count)
     }
 
     /// Finds the value of a plan, or makes and adds it.

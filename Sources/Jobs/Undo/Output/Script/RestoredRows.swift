@@ -11,6 +11,9 @@ final class RestoredRows {
     /// A DELETE with LIMIT may have left an identical row. The script stops only if so many rows of a transaction exist, or all of them.
     private static let maxRowsPerTable = 8
 
+    /// So many columns show that most rows are not candidates.
+    private static let firstColumnCount = 3
+
     private struct Candidate {
         let transaction: Int
         /// Whether the row should be missing before the script runs.
@@ -22,9 +25,11 @@ final class RestoredRows {
     private var tables: [TableName: ScriptSurvey.Table]
     /// The rows of each table, by the conditions that find them.
     private var candidates: [TableName: [[UInt8]: Candidate]] = [:]
+    /// The checksums of the candidates' conditions, and of their parts for the first columns. Looking up a condition takes much longer.
+    private var checksums: Set<UInt32> = []
     private var transaction = 0
-    private var writer = ValueWriter()
-    private var condition = ByteSink(capacity: 1 << 10)
+    @exclusivity(unchecked) private var writer = ValueWriter()
+    @exclusivity(unchecked) private var condition = ByteSink(capacity: 1 << 10)
     private let rows = BackwardRows()
 
     private init(_ tables: [TableName: ScriptSurvey.Table]) { self.tables = tables }
@@ -48,22 +53,41 @@ final class RestoredRows {
         guard let kinds = tables[name]?.kinds, !table.isFoundByKey, !table.needsPlainBackslashes else { return }
         var known = candidates.removeValue(forKey: name) ?? [:]
         defer { candidates[name] = known }
-        try rows.forEach(of: event, plan) { row in
-            if plan.event.hasAfter { count(row, table, before: false, in: &known) }
-            if plan.event.hasBefore { count(row, table, before: true, in: &known) }
+        let firstColumns = Array(table.conditionColumns.prefix(Self.firstColumnCount))
+        func countImages(of row: borrowing RowReader) {
+            if row.event.hasAfter { count(row, table, firstColumns, before: false, in: &known) }
+            if row.event.hasBefore { count(row, table, firstColumns, before: true, in: &known) }
+        }
+        if known.count < Self.maxCandidates {
+            try rows.forEach(of: event, plan) { row in countImages(of: row) }
+        } else {
+            // The order of the rows matters only for new candidates.
+            var rows = try RowReader(event, event: plan.event, plan: plan.plan)
+            while try rows.next() { countImages(of: rows) }
         }
         // The script removes no row of this table again.
         if kinds == [.delete], known.count >= Self.maxRowsPerTable { tables[name] = nil }
     }
 
-    private func count(_ row: borrowing RowReader, _ table: UndoTable, before isBefore: Bool, in known: inout [[UInt8]: Candidate]) {
-        condition.removeAll(keeping: Self.maxConditionBytes)
-        SQLOutput.writeCondition(
-            on: table.conditionColumns, table.conditionLabels, isFirst: true, before: isBefore, row, table, &writer, into: &condition)
-        guard condition.count <= Self.maxConditionBytes else { return }
-        let text = condition.bytes.array
-        guard known.count < Self.maxCandidates || known[text] != nil else { return }
+    private func count(
+        _ row: borrowing RowReader, _ table: UndoTable, _ firstColumns: [Int], before isBefore: Bool, in known: inout [[UInt8]: Candidate]
+    ) {
+        let isFull = known.count >= Self.maxCandidates
+        let start = writeCondition(on: firstColumns, row, table, before: isBefore)
+        if isFull, !checksums.contains(start) { return }
+        let whole = writeCondition(on: table.conditionColumns, row, table, before: isBefore)
+        guard condition.count <= Self.maxConditionBytes, !isFull || checksums.contains(whole) else { return }
+        let text = Array(condition.unsafeBytes)
+        guard !isFull || known[text] != nil else { return }
+        if !isFull { checksums.formUnion([start, whole]) }
         known[text, default: Candidate(transaction: transaction, isRemoved: isBefore)].balance += isBefore ? 1 : -1
+    }
+
+    /// Replaces ``condition``, and returns its checksum.
+    private func writeCondition(on columns: [Int], _ row: borrowing RowReader, _ table: UndoTable, before isBefore: Bool) -> UInt32 {
+        condition.removeAll(keeping: Self.maxConditionBytes)
+        SQLOutput.writeCondition(on: columns, table.conditionLabels, isFirst: true, before: isBefore, row, table, &writer, into: &condition)
+        return CRC32.checksum(of: condition.unsafeBytes.bytes)
     }
 
     private struct Output: ReversedOutput {
