@@ -57,7 +57,7 @@ final class TableServer: ServerStandIn, @unchecked Sendable {  // Only the threa
 
     func answer(to statement: [UInt8]) throws(ClientError) -> MySQLConnection.Answer {
         guard statements.count < maxStatements else { throw ClientError(.closed, at: "db1:3306", "the connection was lost") }
-        let text = String(decoding: statement, as: UTF8.self)
+        let text = String(decoding: statement, as: UTF8.self).replacing(#//\*\+ .*? \*/ /#, with: "")
         statements.append(text)
         // A version comment has a number, too.
         let numbers: [Int] = text.prefix { $0 != "/" }.split { !$0.isNumber }.compactMap { Int($0) }

@@ -108,6 +108,11 @@ private struct ScriptBench {
             let texts = "CREATE TABLE t (id INT \(key), s VARCHAR(9))"
             try await undo(texts, "INSERT INTO t VALUES (1, 'a')", later: "UPDATE t SET s='A'", stop: conflict)
         }
+        // MySQL 5.7 prints both numbers as 1.
+        if !server.tested.isMySQL57 {
+            let numbers = "CREATE TABLE t (j JSON, n INT); INSERT INTO t VALUES ('1.0', 3)"
+            try await undo(numbers, "INSERT INTO t VALUES ('1', 3)", rows: "1.0 3")
+        }
         // Long values are compared by checksums. Both blobs end with their own CRC-32.
         let long = "CREATE TABLE t (id INT PRIMARY KEY, s TEXT, b BLOB)"
         func sealed(_ letter: String) -> String {

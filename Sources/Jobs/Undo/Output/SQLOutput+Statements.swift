@@ -100,8 +100,23 @@ extension SQLOutput {
         for column in columns where !table.comparesAll || isExact(column, before: isBefore, rows, table) {
             writeCondition(on: column, labels, isFirst: isFirst, before: isBefore, rows, table, &writer, into: &sink)
             isFirst = false
+            if table.columns.comparesJSONText, !table.isFoundByKey, table.map.columns[column].type == .json {
+                writeTextCondition(on: column, before: isBefore, rows, table, &writer, into: &sink)
+            }
         }
         if isFirst { sink.append("1") }
+    }
+
+    /// Appends a second condition on a JSON column. As JSON, 1 equals 1.0, so a statement could change another row that has no key.
+    private static func writeTextCondition(
+        on column: Int, before isBefore: Bool, _ rows: borrowing RowReader, _ table: UndoTable, _ writer: inout ValueWriter,
+        into sink: inout ByteSink
+    ) {
+        sink.append(" AND CAST(")
+        sink.append(contentsOf: table.names[column])
+        sink.append(" AS CHAR)<=>CAST(")
+        write(column, before: isBefore, rows, table, &writer, into: &sink)
+        sink.append(" AS CHAR)")
     }
 
     /// Appends the condition on one column.
