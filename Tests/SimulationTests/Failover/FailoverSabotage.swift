@@ -46,8 +46,8 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case ignoresZones
     /// A silent primary is replaced after three seconds, whatever is set.
     case ignoresDetectTime
-    /// A node that was paused counts that time as silence of the primary's host.
-    case countsOwnPause
+    /// One lost probe counts as a silent host.
+    case trustsOneProbe
     /// A stalled MySQL whose accept queue is full counts as a silent host.
     case ignoresStall
     /// One refusal counts as a crash.

@@ -47,7 +47,8 @@ extension FailoverSimulation {
     /// One round of probes. The node is sometimes paused in it, or after it.
     private func probe(_ server: SimulatedServer) {
         let name = server.name
-        hosts[name]?.silence.limit = settings.failover.policy.silentHostMilliseconds.map { .milliseconds(Int64($0)) }
+        let limit = sabotage == .trustsOneProbe ? 0 : settings.failover.policy.silentHostMilliseconds
+        hosts[name]?.silence.limit = limit.map { .milliseconds(Int64($0)) }
         guard let host = hosts[name], settings.failover.openPrimary?.name == name else { return later(100_000) { $0.probe(server) } }
         let pause = chance(3) ? draw(0...2_000_000) : draw(0...2000)
         if server.isReachable || server.isRejected || now < host.queueFullAt ?? 0 {
@@ -57,11 +58,8 @@ extension FailoverSimulation {
         }
         let begin = clock
         later(UInt64(host.silence.roundTime.nanoseconds / 1000) + pause) { simulation in
-            for _ in 0...(simulation.sabotage == .countsOwnPause ? pause / 150_000 : 0) {
-                simulation.hosts[name]?.silence.recordLoss(from: begin, to: simulation.clock)
-            }
-            // The next probe follows at once, but the leader may decide first.
-            simulation.later(simulation.sabotage == .countsOwnPause ? 250_000 : 0) { $0.probe(server) }
+            simulation.hosts[name]?.silence.recordLoss(from: begin, to: simulation.clock)
+            simulation.later(0) { $0.probe(server) }
         }
     }
 

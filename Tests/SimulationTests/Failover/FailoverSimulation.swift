@@ -167,7 +167,7 @@ final class FailoverSimulation {
         comparesRows = sabotage.map { $0 == .forgetsFilter || $0 == .ignoresDifferences || $0 == .excludesDiffering } ?? (seed % 9 == 5)
         hasOldAccount = sabotage.map { $0 == .forgetsLogins } ?? (isUsual && seed % 100 == 99 && seed > 300)
         hasRegions = sabotage.map { $0 == .ignoresRegions || $0 == .forgetsMove } ?? RegionSeeds.contains(seed)
-        probesHosts = sabotage.map { $0 == .countsOwnPause || $0 == .ignoresStall } ?? Self.silenceSeeds.contains(seed)
+        probesHosts = sabotage.map { $0 == .trustsOneProbe || $0 == .ignoresStall } ?? Self.silenceSeeds.contains(seed)
         acceptedLoss = try! GTIDSet(parsing: sabotage == nil && seed % 7 < 2 ? "ffffffff-ffff-ffff-ffff-ffffffffffff:1-3" : "")
         random = SeededGenerator(seed: seed)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SimulatedServer.init)
