@@ -172,7 +172,8 @@ actor RegionRecovery {
             }
         }
         while isSurveying, .now < end, (try? await Task.sleep(for: .milliseconds(20))) != nil {}
-        return finished?.survey
+        // The operator may repair the archive and repeat the command at once. An old failure would make that command skip the archive.
+        return (finished?.survey.archiveProblem == nil ? finished : finished.take())?.survey
     }
 
     private func add(_ survey: RecoverySurvey, to plan: inout RecoveryPlan, for wanted: RegisteredServer) async {
