@@ -54,9 +54,11 @@ extension IntegrationTests {
                 try FileManager.default.moveItem(atPath: path + ".away", toPath: path)
                 // The last upload may still count as a sign of life.
                 try await site.takeOver(at: "db3", isForced: true)
-                let lost = try await site.clients.missing(at: site["db3"])
-                try #require(lost.isDisjoint(with: archived))
-                site.clients.abandon(lost)
+                try #require(try await site.clients.missing(at: site["db3"]).isDisjoint(with: archived))
+                try site.link.connect()
+                try await site.boot(site.east)
+                try await site.startProxy(in: site.east)
+                try await site.moveBack(from: "db3", to: "db1")
             }
             withExtendedLifetime(place) {}
         }
