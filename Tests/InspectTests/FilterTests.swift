@@ -83,7 +83,7 @@ import Testing
         #expect(TablePattern("`a.b`.`c``d`").matches(database: "a.b", table: "c`d"))
     }
 
-    @Test("names are separated by commas, and an empty list matches nothing", arguments: ["a,b", "x,`a`", "a,", "`a,b`,a"])
+    @Test("names are separated by commas, and an empty list matches nothing", arguments: ["b, a", "a,b", "x,`a`", "a,", "`a,b`,a"])
     func lists(text: String) {
         #expect(TablePattern.list(text).contains { $0.matches(database: "shop", table: "a") })
         #expect(Glob.list(text).contains { $0.matches("a".utf8) })

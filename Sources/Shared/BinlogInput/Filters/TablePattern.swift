@@ -38,9 +38,10 @@ extension Glob {
 }
 
 extension String {
-    /// The texts between commas. An empty text is kept, so that a filter with it does not select everything.
+    /// The texts between commas, without the spaces after a comma. An empty text is kept, so that a filter with it does not select everything.
     fileprivate var listed: [String] {
-        let parts = split(outsideBackticksAt: ",").filter { !$0.isEmpty }
+        let texts = split(outsideBackticksAt: ",")
+        let parts = (texts.prefix(1) + texts.dropFirst().map { String($0.drop(while: { $0 == " " })) }).filter { !$0.isEmpty }
         return parts.isEmpty ? [""] : parts
     }
 
