@@ -242,7 +242,9 @@ final class RepairParts: UndoSchedule {
         var hasReportedLock = false
         var middle = undoer.changes.unit(at: range.lowerBound).upperBound
         while true {
-            guard !StopSignals.areCaught else { throw ToolError(.interrupted, "interrupted", hint: "run the printed command to resume") }
+            guard !StopSignals.areCaught else {
+                throw ToolError(.interrupted, file: target.name, "interrupted", hint: "run the printed command to resume")
+            }
             do throws(ToolError) { return try attempt(range, writing, isUnit: middle == range.upperBound) } catch {
                 let isLock = error.code == .timedOut && target.hasMetLock
                 guard error.mayBeOfBulk || isLock && !isOneTransaction else { throw isLock ? locked(error) : error }
