@@ -22,6 +22,8 @@ final class RowWriter {
     /// The server compares each row with the keys of a CASE one after the other.
     private static let maxCases = 128
     private static let maxRunBytes = 128 << 10
+    /// The SQL around one value in a CASE.
+    private static let branchBytes = 40
     private static let keptBytes = 1 << 20
 
     private let target: Target
@@ -81,11 +83,12 @@ final class RowWriter {
     private func scannedRun(in writes: ArraySlice<Write>) -> ArraySlice<Write> {
         let first = writes[writes.startIndex].change
         var run = KeylessRun(changes[first])
-        var bytes = changes.bytes(of: first).count
+        func sqlBytes(_ write: Write) -> Int { 3 * changes.bytes(of: write.change).count + Self.branchBytes * (write.assigned.count + 1) }
+        var bytes = sqlBytes(writes[writes.startIndex])
         for write in writes.dropFirst() {
-            bytes += changes.bytes(of: write.change).count
+            bytes += sqlBytes(write)
             let change = changes[write.change]
-            guard bytes <= target.maxStatementBytes / 4, isBulk(change, write.assigned), run.add(change) else { break }
+            guard bytes <= target.maxStatementBytes / 2, isBulk(change, write.assigned), run.add(change) else { break }
         }
         return writes.prefix(run.count)
     }

@@ -102,7 +102,12 @@ struct UpdateStatement: ~Copyable {
     private mutating func appendResult(_ position: Int, of change: Int, _ layout: ProofTable, into sink: inout ByteSink) {
         let (before, after) = Self.conversion(position, layout)
         sink.append(utf8: before)
-        appendOld(position, of: change, into: &sink)
+        if [.enumeration, .set].contains(layout.map.columns[layout.columns[position].index].type), let old = changes[change].before {
+            // The literal can be a label or a number, but the normal form is always the number.
+            sink.append(contentsOf: changes.images.value(position, of: old) ?? Array("NULL".utf8))
+        } else {
+            appendOld(position, of: change, into: &sink)
+        }
         sink.append(utf8: after)
     }
 
@@ -110,12 +115,10 @@ struct UpdateStatement: ~Copyable {
     private static func conversion(_ position: Int, _ layout: ProofTable) -> (before: String, after: String) {
         let column = layout.map.columns[layout.columns[position].index]
         switch column.type {
-        // A small value is a string of bits, and a large one is a number. A CASE would turn the number into digits.
-        case .bit: return ("", "|0")
+        // A small BIT value is a string of bits, and a large one is a number. A CASE would turn the number into digits.
+        case .bit, .enumeration, .set: return ("", "|0")
         // ASCII literals have the collation of the session, and others that of their charset. A server may refuse to mix them.
-        case .enumeration, .set,
-            _ where ColumnComparison(column).isText:
-            return ("CAST(", " AS BINARY)")
+        case _ where ColumnComparison(column).isText: return ("CAST(", " AS BINARY)")
         // The literals are binary strings, which a server does not mix with the column.
         case .vector: return ("CAST(", " AS BINARY)")
         default: return ("", "")
