@@ -90,6 +90,8 @@ final class RowChanges {
     private var rows = ByteSink(capacity: 1 << 12)
     private var tables: [TableName: ChangedTable] = [:]
     private var changed: [Int] = []
+    private var differing: [Int] = []
+    private var writer = ValueWriter()
     private var beforeLast = RowImages.Mark()
 
     subscript(index: Int) -> Change {
@@ -117,9 +119,13 @@ final class RowChanges {
         let key = images.identity(of: image, table.layout)
         var oldKey = key
         if let before, let after {
-            let differing = (0..<table.writtenCount).lazy.filter { [images] in !images.isSame($0, before, after) }
+            differing.removeAll(keepingCapacity: true)
+            for position in 0..<table.writtenCount where !images.isShared(position, before, after) {
+                let column = table.layout.columns[position].index
+                if !images.isSame(position, before, after) || hasOtherLiteral(column, row, source.sql) { differing.append(position) }
+            }
             // The changes of a statement share this list.
-            if !differing.elementsEqual(changed) { changed = Array(differing) }
+            if differing != changed { changed = differing }
             if changed.first ?? .max < table.layout.identityCount { oldKey = images.identity(of: before, table.layout) }
         } else if !changed.isEmpty {
             changed = []
@@ -129,6 +135,15 @@ final class RowChanges {
             Change(
                 source: source, bytes: start..<rows.count, before: before, after: after, oldKey: oldKey, key: key, changed: changed,
                 digest: digest))
+    }
+
+    /// Whether an UPDATE has changed a value in a way that its normal form hides: 0 and -0, or 10 and 10.0 in JSON.
+    private func hasOtherLiteral(_ column: Int, _ row: borrowing RowReader, _ table: UndoTable) -> Bool {
+        var old = ByteSink(capacity: 64)
+        var new = ByteSink(capacity: 64)
+        SQLOutput.write(column, before: true, row, table, &writer, into: &old)
+        SQLOutput.write(column, row, table, &writer, into: &new)
+        return old.bytes.array != new.bytes.array
     }
 
     /// Takes the last ``append(_:of:_:)`` back.

@@ -124,6 +124,12 @@ final class RowImages {
         return left.start == right.start || value(of: left).bytes.isEqual(to: value(of: right).bytes)
     }
 
+    /// Whether the images of an UPDATE have the same bytes for a column in the log. ``isSame(_:_:_:)`` is also true for 0 and -0.
+    func isShared(_ position: Int, _ before: Image, _ after: Image) -> Bool {
+        let (old, new) = (cells[before.firstCell + position], cells[after.firstCell + position])
+        return old.start == new.start && old.count == new.count
+    }
+
     /// Like ``isSame(_:_:_:)``, but false if the value of the first row is not known.
     func isKnownSame(_ position: Int, _ one: Image, _ other: Image) -> Bool {
         cells[one.firstCell + position].count != Cell.unknown && isSame(position, one, other)
@@ -165,6 +171,7 @@ final class RowImages {
         guard let before, let after else { return row }
         // The sum does not depend on the order of the columns, which an ALTER TABLE can change.
         return changed.reduce(row) { sum, position in
+            guard !isSame(position, before, after) else { return sum }
             digested.removeAll(keeping: Self.keptBytes)
             appendToDigest(position, of: before)
             appendToDigest(position, of: after)

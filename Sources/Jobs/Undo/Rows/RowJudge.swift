@@ -200,7 +200,9 @@ struct RowJudge {
             decision.verdict = .alreadyOld
             return
         }
-        if rule != .wholeRows, !isAsLeft, !needed.isEmpty, change.key == change.oldKey || present == nil, let row = rows[change.oldKey],
+        // A row does not show whether it has 10 or 10.0 in JSON, so such a value is written again.
+        let isVisible = needed.contains { !images.isSame($0, before, after) }
+        if rule != .wholeRows, !isAsLeft, isVisible, change.key == change.oldKey || present == nil, let row = rows[change.oldKey],
             needed.allSatisfy({ images.isSame($0, row, before) })
         {
             decision.verdict = .alreadyOld

@@ -12,6 +12,7 @@ extension IntegrationTests.FlashbackAfterWrites {
             "an index without a key": server.prefersIndexForFewRows,
             "--part-rows without a key": server.obeysPartRows,
             "values": server.restoresEveryType,
+            "equal numbers": server.restoresEqualNumbers,
             "identical rows": server.countsIdenticalRows,
             "a write between the scans": server.noticesWriteBetweenScans,
             "changed keys": server.movesKeysTogether,
@@ -138,6 +139,22 @@ extension RepairedServer {
                 #expect(count < 10, "\(mode.rawValue) \(key)")
                 let chained = try await revert("BEGIN; \(changes.joined(separator: "; ")); COMMIT", mode, selecting: "id, \(shown)")
                 #expect(chained < 100, "\(mode.rawValue) \(key)")
+            }
+        }
+    }
+
+    /// SQL takes the old and the new values for equal.
+    fileprivate func restoresEqualNumbers() async throws {
+        for key in ["", "PRIMARY KEY"] {
+            try await begin(
+                with: """
+                    \(Self.numbers(bits: 3)); CREATE TABLE t (id INT \(key), j JSON, f FLOAT, v INT);
+                    INSERT INTO t SELECT i, '[10.0]', '-0e0', 1 FROM n
+                    """)
+            for mode in Mode.allCases {
+                for accident in ["UPDATE t SET j='[10]', f=0, v=2", "UPDATE t SET j='[10]', f=0, v=2 WHERE id=1"] {
+                    try await revert(accident, mode)
+                }
             }
         }
     }
