@@ -40,7 +40,7 @@ struct UpstreamAPI: UpstreamBackend {
             }
             try settings.checkPrimaryIsOpen()
             // Lifting this block skips a transaction. While the upstream is stopped, no alert shows it, so the operator has not decided that.
-            let keptCode = settings.upstream.isStarted ? nil : AlertCode.upstreamAnonymousTransaction.rawValue
+            let keptCode = settings.upstream.isStarted ? nil : UpstreamFailure.code(of: .upstreamAnonymousTransaction)
             settings.upstream.isStarted = true
             settings.upstream.blocks.removeAll { $0.code != keptCode }
         }
