@@ -37,7 +37,7 @@ import Testing
     @Test(
         "a table is not undone if a pattern misses it only by letter case or spaces",
         arguments: [
-            ["--exclude-table", "A"], ["--exclude-table", "Shop.a*"], ["--exclude-table", "b, a"], ["--exclude-database", "SHOP"],
+            ["--exclude-table", "A"], ["--exclude-table", "Shop.a*"], ["--exclude-table", "a ,b"], ["--exclude-database", "SHOP"],
         ])
     func misspelt(arguments: [String]) throws {
         var undo = UndoEngine(output: .binlog)
