@@ -72,7 +72,7 @@ work_medians() {
         printf '%s|%s|%s' "${work_groups[$work]}" "$work" "${work_baselines[$work]}"
         for name in "$work" "${work_baselines[$work]}"; do
             for figure in {small,large}.seconds large.{processor,server}_seconds {small,large}.memory_mib; do
-                printf '|%s' "$(value "$(work_key "$name" $figure)")"
+                printf '|%s' "$(value "$(work_key "$name" "$figure")")"
             done
         done
         echo

@@ -181,8 +181,8 @@ print_peers() {
 
 # ratio_to_groups KEY: prints today's value divided by that of each group, the lowest first.
 ratio_to_groups() {
-    local site
-    for site in "${group_sites[@]}"; do printf '%s\n' "$(ratio {today,"$site"}".$1")"; done | sort -n
+    local group_site
+    for group_site in "${group_sites[@]}"; do printf '%s\n' "$(ratio {today,"$group_site"}".$1")"; done | sort -n
 }
 
 peer_aims() {

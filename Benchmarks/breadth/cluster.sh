@@ -156,7 +156,7 @@ measure_cluster_works() {
     prepare_programs kingbus-ctl proxy-client
     start_breadth_site
     for size in small large; do
-        write_traffic $((size_factors[$size] - written))
+        write_traffic $((${size_factors[$size]} - written))
         written=${size_factors[$size]}
         for ((run = 1; run <= runs; run++)); do
             time_monitoring

@@ -35,15 +35,15 @@ time_mysqlbinlog() {
 
 # time_shape SHAPE
 time_shape() {
-    local files=("$shapes/$1/$size"/*) line command counter unit words
+    local files=("$shapes/$1/$size"/*) line command counter unit invocation
     time_mysqlbinlog "$1" "${files[@]}"
     [ "$1" != shop ] || time_filters
     for line in "${shape_works[@]}"; do
         IFS='|' read -r command counter unit <<<"$line"
-        read -r -a words <<<"$command"
-        [ "$1" != minimal ] || words+=(--schema "$shapes/schema.sql")
-        [[ $1 != ddl || $command != flashback* ]] || words+=(--table shop.migrations)
-        time_work "$command: $1" "$baseline" "$programs/${words[0]}" "${words[@]:1}" "${files[@]}"
+        read -r -a invocation <<<"$command"
+        [ "$1" != minimal ] || invocation+=(--schema "$shapes/schema.sql")
+        [[ $1 != ddl || $command != flashback* ]] || invocation+=(--table shop.migrations)
+        time_work "$command: $1" "$baseline" "$programs/${invocation[0]}" "${invocation[@]:1}" "${files[@]}"
         expect "$($counter)" "${wanted[$unit]}"
     done
     [ "$1" != tenants ] || time_table_filters
