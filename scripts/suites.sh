@@ -128,7 +128,7 @@ check_suites() {
         listed_tests 2 >"$work/default"
         sed -n '/^## What is guaranteed/,/^## The/p' docs/internals/architecture.md | grep '^| ' | tail -n +2 >"$work/guarantees"
         [ -s "$work/guarantees" ] || echo "docs/internals/architecture.md has no table of guarantees"
-        while IFS='|' read -r _ guarantee _ _ names _; do
+        while IFS='|' read -r _ guarantee _ names _; do
             for name in ${names//[\`,]/}; do
                 grep -qxF "$name" "$work/default" || echo "the default run lacks $name, which tests that$guarantee"
             done
