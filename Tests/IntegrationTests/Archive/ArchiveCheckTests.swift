@@ -27,7 +27,7 @@ extension IntegrationTests {
             #expect(holes(try await cluster.tryControl(["archive", "verify"])) == listed)
             let status = try await cluster.tryControl(["archive", "status"])
             #expect(status.status == .code(2) && status.text.contains("[archive_damaged]"), "\(status.text)")
-            let wait = ["wait", "--gtid", try await archived.primary.executedGTIDSet(), "--for", "archive", "--timeout", "200ms"]
+            let wait = ["wait", "--gtid", try await archived.primary.executedGTIDSet(), "--for", "archive", "--timeout", "3s"]
             #expect(try await cluster.tryControl(wait).status == .code(75))
 
             try await archived.expectRefusal(["archive", "accept", "0", "--yes"], naming: "no recorded archive gap")
