@@ -8,7 +8,7 @@ extension IntegrationTests {
         func output(option: String) async throws {
             let folder = try TemporaryFolder("demo")
             let space = try NetworkNamespace()
-            let script = #"cp -r "$1/scripts" . && KINGBUS_BUILD=$2 scripts/demo "$3" 2>&1"#
+            let script = #"ip link set lo up && cp -r "$1/scripts" . && KINGBUS_BUILD=$2 scripts/demo "$3" 2>&1"#
             let arguments = [
                 "-C", folder.path, "bash", "-c", script, "test", Repository.root, try Repository.folder(of: "kingbus-node"), option,
             ]
