@@ -53,12 +53,20 @@ import Testing
     @Test(
         "texts match in a list as they do alone, in each kind of collation", arguments: [255, 45, 46, 309, 274, 236, 63, nil] as [UInt64?])
     func texts(collation: UInt64?) throws {
-        let values = Self.texts.map { "'\($0)'" } + ["BINARY 'Zurich'"]
+        let values = Self.texts.map { "'\($0)'" }
         for (place, text) in Self.texts.enumerated() {
             let column = RowScript.Column(
                 type: .varchar, metadata: [200, 0], value: [UInt8(text.utf8.count)] + text.utf8, collation: collation)
-            #expect(try compare(values, with: column, among: ["'1'", "'2'", "'3'", "BINARY '4'"])[place] == .yes)
+            #expect(try compare(values, with: column, among: ["'1'", "'2'", "'3'", "'4'"])[place] == .yes)
         }
+    }
+
+    @Test("one BINARY applies to a whole list, but only to its own comparison in a series of OR")
+    func binary() throws {
+        let column = RowScript.Column(type: .varchar, metadata: [200, 0], value: [4] + Array("Bern".utf8), collation: 255)
+        let series = "a = BINARY 'x' OR a = '1' OR a = '2' OR a = '3' OR a = "
+        let conditions = ["a IN (BINARY 'x', 'bern')", "a IN (BINARY 'x', 'Bern')", series + "'bern'", series + "BINARY 'bern'"]
+        #expect(try truths(of: conditions, for: column) == [.no, .yes, .yes, .no])
     }
 
     @Test("numbers, dates and times match in a list as they do alone")

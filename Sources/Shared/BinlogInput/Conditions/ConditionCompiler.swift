@@ -93,7 +93,12 @@ struct ConditionCompiler {
 
     private mutating func list(_ values: [ConditionValue], _ column: Column) throws(RowCondition.ParseError) -> ValueTest {
         var others: [ColumnValue] = []
-        for value in values where !value.isNull { others.append(try self.value(value, .equal, column)) }
+        // As in MySQL, one BINARY applies to the whole list.
+        let isBinary = values.contains { $0.isBinary }
+        for var value in values where !value.isNull {
+            value.isBinary = isBinary
+            others.append(try self.value(value, .equal, column))
+        }
         let hasNull = others.count < values.count
         return others.sortedIntegers.map { .isAmong($0, hasNull: hasNull) } ?? .isIn(ValueList(others), hasNull: hasNull)
     }
