@@ -109,6 +109,7 @@ import Testing
             "JSON nesting depth": ["Common/Rows/JSONB maxDepth"],
             "levels of parentheses in `--where`": ["\(sql) maxNesting"],
             "file of `--gtid @FILE`": ["Shared/BinlogInput/Options/GTIDFile maxBytes"],
+            "DDL that the tools track": ["Common/Schema/TableHistory maxBytes"],
             "file of `--schema`": ["Shared/BinlogInput/Schema/SchemaServer maxBytes"],
             "`~/.config/kingbus/ctl.yaml`": ["Jobs/ClusterSetup/Apply/ConfigurationFile maxBytes"],
             "other command-line arguments": [],

@@ -13,7 +13,9 @@ extension UndoEngine {
         guard inputs.count == 1, schema?.former == nil, startPosition == 0, stopPosition == nil,
             var input = try ServerInput(inputs[0], for: self)
         else {
-            var found = try examine(inputs, credentials: nil)
+            var engine = self
+            engine.siftsDefinitions = schema == nil && !mode.hasTarget && rewrite.isEmpty && inputs.allSatisfy(InputKind.isReadableTwice)
+            var found = try engine.examine(inputs, credentials: nil)
             let unlogged = try unloggedStatements(for: found.verdict)
             // Standard input and pipes cannot be read again.
             if !unlogged.isEmpty, inputs.allSatisfy({ InputKind.isReadableTwice($0) || InputKind(of: $0) == .server }) {
@@ -42,6 +44,11 @@ extension UndoEngine {
         // preflight.
         let findings = Findings()
         let queue = WorkQueue()
+        func examineWithoutSieve() throws(ToolError) -> (plan: Plan, verdict: Verdict, needsEarlierFiles: Bool) {
+            var engine = self
+            engine.siftsDefinitions = false
+            return try engine.examine(inputs, credentials: credentials, assuming: unlogged, checksInputs: checksInputs)
+        }
         var preflight = Preflight(self, hand: queue.add)
         preflight.planner.runs = begunRuns
         for warning in warnings { preflight.planner.verdict.warn(warning) }
@@ -72,6 +79,7 @@ extension UndoEngine {
             let sources = try files.definitionSources(of: inputs)
             preflight.planner.readDefinitions(in: sources, meter: firstMeter)
         }
+        if preflight.planner.definitions.lacksStatements { return try examineWithoutSieve() }
         let rules = RowExamination.Rules(
             isForSQL: output == .sql, hasRowEvents: mode.changesRows, schema: schema, ignoresCascades: ignoresCascades,
             addedKeys: addedKeys, usesDefaults: usesDefaults)
@@ -97,6 +105,11 @@ extension UndoEngine {
         } catch {
             threads.stop()
             throw error
+        }
+        if preflight.planner.definitions.lacksStatements {
+            threads.stop()
+            meter?.end()
+            return try examineWithoutSieve()
         }
         // A repair reads its inputs several times, and the notice would interrupt its questions.
         if mode != .repair { files.reportCopies() }

@@ -67,7 +67,10 @@ extension Planner {
     mutating func follow(_ query: borrowing QueryEvent, at offset: UInt64) -> Bool {
         // Most statements are a BEGIN.
         guard TableStatement.mayConcernTables(query.query) else { return false }
-        guard !hasAllDefinitions else { return TableStatement(query, isMariaDB: isMariaDB) != nil }
+        guard !hasAllDefinitions else {
+            if !renames, IsolatedDefinition(query, options.rewrite)?.mayBeSelected(by: options.rows) == false { return true }
+            return TableStatement(query, isMariaDB: isMariaDB) != nil
+        }
         let gtid = transaction.name
         return definitions.take(query, isMariaDB: isMariaDB, at: offset, gtid: gtid)
     }

@@ -65,6 +65,7 @@ struct Planner: ~Copyable {
         renames = !options.rewrite.isEmpty
         selectsThreads = !options.rows.threads.isEmpty
         definitions = DefinitionLog(rewrite: options.rewrite, hints: options.hints)
+        if options.siftsDefinitions { definitions.sieve = DefinitionSieve(selecting: options.rows) }
         hasAllDefinitions = options.schema != nil
         list = WorkUnitList(blockBytes: options.blockBytes, hand: hand)
     }

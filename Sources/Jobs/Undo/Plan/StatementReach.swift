@@ -70,12 +70,13 @@ enum StatementReach {
                 " (it targets another table, but \(caveat); if it changed no selected table, add --exclude-table '\(database).\(table)')")
     }
 
-    /// Whether a definition does not mention the selected tables.
+    /// Whether a definition cannot concern the selected tables.
     private static func definesOtherTables(_ query: borrowing QueryEvent, _ rows: RowFilter, _ rewrite: DatabaseRewrite) -> Bool {
         // If a definition is too long to be read, its rest may name them.
         guard !rows.tables.isEmpty || !rows.databases.isEmpty, query.isComplete || !TableStatement.mayConcernTables(query.query) else {
             return false
         }
+        if IsolatedDefinition(query, rewrite)?.mayBeSelected(by: rows) == false { return true }
         let words = StatementWords(query.query)
         guard !words.first.isEmpty, !words.dependsOnVersion else { return false }
         if case .named(let names) = ChangedTables(of: query, rewrite), !names.isEmpty,

@@ -67,6 +67,8 @@ package struct UndoEngine {
     var undoneOwnTables: [String] {
         mode.isRewind ? [RunProgress.tableName, RunProgress.memoryTableName] : mode == .repair ? [RunProgress.memoryTableName] : []
     }
+    /// Whether an examination uses a ``DefinitionSieve``. It must be able to read the inputs again.
+    var siftsDefinitions: Bool = false
     /// Whether to show the progress of reading and writing on the user's terminal, if there is one.
     package var showsProgress = false
     /// Warnings that do not depend on the inputs.

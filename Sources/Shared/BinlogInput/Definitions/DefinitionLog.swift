@@ -24,6 +24,10 @@ package struct DefinitionLog: Sendable {
     private let mayIgnoreCase: Bool
     /// Whether CREATE and DROP are left out in the databases that have the new names.
     var ignoresNewCopies = false
+    /// Nil to take all statements. Databases must not get new names.
+    package var sieve: DefinitionSieve?
+    /// Whether the log must be read again without a ``sieve``.
+    package var lacksStatements: Bool { sieve?.hasSkippedTooMuch == true }
     /// The place of each file, by its name from ``InputName/normal(_:)``.
     private var places: [String: FilePlace] = [:]
     /// The file that is being read, and its path.
@@ -61,12 +65,18 @@ package struct DefinitionLog: Sendable {
 
     /// Takes a statement of the file that was begun last.
     ///
-    /// - Returns: Whether it changed the columns, the name or the rows of a table.
+    /// - Returns: Whether it changed the columns, the name or the rows of a table, or the ``sieve`` has skipped it.
     @discardableResult
     package mutating func take(
         _ query: borrowing QueryEvent, isMariaDB: Bool, at offset: UInt64, gtid: @autoclosure () -> String?
     ) -> Bool {
+        let isolated = sieve == nil ? nil : IsolatedDefinition(query, rewrite)
+        if let isolated, sieve?.skips(isolated) == true {
+            if followsForeignKeys, isolated.createsTable { foreignKeys.takeCreation(withoutKeysOf: isolated.name) }
+            return true
+        }
         let statement = TableStatement(orRebuild: query, isMariaDB: isMariaDB)
+        if isolated == nil, let statement { sieve?.take(statement) }
         if ignoresNewCopies, let statement, ["CREATE", "DROP"].contains(StatementWords(query.query).first),
             (statement.tables.map(\.database) + statement.databases).contains(where: rewrite.isNewName)
         {
@@ -99,7 +109,10 @@ package struct DefinitionLog: Sendable {
     }
 
     /// - Parameter trigger: has the old names of databases.
-    mutating func take(_ trigger: CopyTrigger) { history.add(trigger.renamingDatabases(newName)) }
+    mutating func take(_ trigger: CopyTrigger) {
+        sieve?.takeTrigger()
+        history.add(trigger.renamingDatabases(newName))
+    }
 
     /// Takes a TABLE_MAP that is after the last statement. It may show that an online schema change copies rows.
     ///

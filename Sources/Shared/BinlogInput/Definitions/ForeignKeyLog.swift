@@ -114,6 +114,11 @@ package struct ForeignKeyLog: Sendable {
         if isRelevant, !isFull { orders.append(order) }
     }
 
+    /// Takes the CREATE TABLE of a table that has no keys, and about which nobody asks. Dropping it is then not a loss.
+    mutating func takeCreation(withoutKeysOf table: TableName) {
+        if created.count < Self.maxStatementCount { created.insert(table.lowercased) }
+    }
+
     private mutating func take(_ changes: ConstraintChanges, at order: UInt64, newName: (String) -> String, loss: Loss) {
         let child = TableName(database: newName(changes.table.database), table: changes.table.table)
         var added = changes.addedKeys
