@@ -12,7 +12,16 @@ final class RestoredRows {
     private static let maxRowsPerTable = 8
 
     /// So many columns show that most rows are not candidates.
-    private static let firstColumnCount = 3
+    private static let sampledColumnCount = 3
+    /// The types in which different bytes may have the same text.
+    private static let ambiguousTypes: Set<ColumnType> = [.json, .float, .double, .newDecimal, .string, .enumeration, .set]
+
+    private struct SampledColumn {
+        /// Its places in the row images; -1 if an image does not have it.
+        let before: Int
+        let after: Int
+        let isAmbiguous: Bool
+    }
 
     private struct Candidate {
         let transaction: Int
@@ -21,12 +30,21 @@ final class RestoredRows {
         var balance = 0
     }
 
+    /// The candidates of a table.
+    private struct Candidates {
+        /// By the conditions that find them.
+        var rows: [[UInt8]: Candidate] = [:]
+        /// Their samples. Writing and looking up a condition takes much longer than making a sample.
+        var samples: Set<UInt32> = []
+        /// The definition that all of them have; nil if they have several. A value may have other bytes in another definition.
+        var columns: [TableMapEvent.Column]?
+
+        var isFull: Bool { rows.count >= RestoredRows.maxCandidates }
+    }
+
     /// The tables whose rows are still examined.
     private var tables: [TableName: ScriptSurvey.Table]
-    /// The rows of each table, by the conditions that find them.
-    private var candidates: [TableName: [[UInt8]: Candidate]] = [:]
-    /// The checksums of the candidates' conditions, and of their parts for the first columns. Looking up a condition takes much longer.
-    private var checksums: Set<UInt32> = []
+    private var candidates: [TableName: Candidates] = [:]
     private var transaction = 0
     @exclusivity(unchecked) private var writer = ValueWriter()
     @exclusivity(unchecked) private var condition = ByteSink(capacity: 1 << 10)
@@ -40,7 +58,7 @@ final class RestoredRows {
         guard !search.tables.isEmpty else { return [:] }
         try engine.walk(plan, Output(search: search))
         return search.candidates.compactMapValues { candidates in
-            let restored = candidates.filter { $0.value.isRemoved && $0.value.balance > 0 }
+            let restored = candidates.rows.filter { $0.value.isRemoved && $0.value.balance > 0 }
             // An earlier run may have stopped after the first of these transactions.
             guard let first = restored.map(\.value.transaction).min() else { return nil }
             let conditions = restored.filter { $0.value.transaction == first }.map { String(decoding: $0.key, as: UTF8.self) }
@@ -51,14 +69,30 @@ final class RestoredRows {
     private func examine(_ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable) throws(CodecError) {
         let name = TableName(table.map)
         guard let kinds = tables[name]?.kinds, !table.isFoundByKey, !table.needsPlainBackslashes else { return }
-        var known = candidates.removeValue(forKey: name) ?? [:]
+        let columns = table.map.columns
+        var known = candidates.removeValue(forKey: name) ?? Candidates(columns: columns)
         defer { candidates[name] = known }
-        let firstColumns = Array(table.conditionColumns.prefix(Self.firstColumnCount))
-        func countImages(of row: borrowing RowReader) {
-            if row.event.hasAfter { count(row, table, firstColumns, before: false, in: &known) }
-            if row.event.hasBefore { count(row, table, firstColumns, before: true, in: &known) }
+        let trustsSamples = known.columns == columns
+        if !trustsSamples, !known.isFull { known.columns = nil }
+        let sampled = table.conditionColumns.prefix(Self.sampledColumnCount).map { column in
+            SampledColumn(
+                before: table.beforeIndices[column], after: table.afterIndices[column],
+                isAmbiguous: Self.ambiguousTypes.contains(columns[column].type))
         }
-        if known.count < Self.maxCandidates {
+        func countImage(of row: borrowing RowReader, before isBefore: Bool) {
+            let sample = sample(of: sampled, in: row, before: isBefore)
+            if !known.isFull {
+                known.samples.insert(sample)
+            } else if trustsSamples, !known.samples.contains(sample) {
+                return
+            }
+            count(row, table, before: isBefore, in: &known)
+        }
+        func countImages(of row: borrowing RowReader) {
+            if row.event.hasAfter { countImage(of: row, before: false) }
+            if row.event.hasBefore { countImage(of: row, before: true) }
+        }
+        if !known.isFull {
             try rows.forEach(of: event, plan) { row in countImages(of: row) }
         } else {
             // The order of the rows matters only for new candidates.
@@ -66,28 +100,33 @@ final class RestoredRows {
             while try rows.next() { countImages(of: rows) }
         }
         // The script removes no row of this table again.
-        if kinds == [.delete], known.count >= Self.maxRowsPerTable { tables[name] = nil }
+        if kinds == [.delete], known.rows.count >= Self.maxRowsPerTable { tables[name] = nil }
     }
 
-    private func count(
-        _ row: borrowing RowReader, _ table: UndoTable, _ firstColumns: [Int], before isBefore: Bool, in known: inout [[UInt8]: Candidate]
-    ) {
-        let isFull = known.count >= Self.maxCandidates
-        let start = writeCondition(on: firstColumns, row, table, before: isBefore)
-        if isFull, !checksums.contains(start) { return }
-        let whole = writeCondition(on: table.conditionColumns, row, table, before: isBefore)
-        guard condition.count <= Self.maxConditionBytes, !isFull || checksums.contains(whole) else { return }
-        let text = Array(condition.unsafeBytes)
-        guard !isFull || known[text] != nil else { return }
-        if !isFull { checksums.formUnion([start, whole]) }
-        known[text, default: Candidate(transaction: transaction, isRemoved: isBefore)].balance += isBefore ? 1 : -1
+    /// A number that is the same for all rows with the same definition and the same condition.
+    private func sample(of columns: [SampledColumn], in row: borrowing RowReader, before isBefore: Bool) -> UInt32 {
+        var sample: UInt32 = 0
+        for column in columns {
+            let value = isBefore || column.after < 0 ? row.before(column.before) : row.after(column.after)
+            var bytes = value.raw
+            if column.isAmbiguous {
+                condition.removeAll(keeping: Self.maxConditionBytes)
+                writer.write(value, as: .sql, into: &condition)
+                bytes = condition.unsafeBytes
+            }
+            sample = CRC32.checksum(of: bytes.bytes, continuing: sample)
+        }
+        return sample
     }
 
-    /// Replaces ``condition``, and returns its checksum.
-    private func writeCondition(on columns: [Int], _ row: borrowing RowReader, _ table: UndoTable, before isBefore: Bool) -> UInt32 {
+    private func count(_ row: borrowing RowReader, _ table: UndoTable, before isBefore: Bool, in known: inout Candidates) {
         condition.removeAll(keeping: Self.maxConditionBytes)
-        SQLOutput.writeCondition(on: columns, table.conditionLabels, isFirst: true, before: isBefore, row, table, &writer, into: &condition)
-        return CRC32.checksum(of: condition.unsafeBytes.bytes)
+        SQLOutput.writeCondition(
+            on: table.conditionColumns, table.conditionLabels, isFirst: true, before: isBefore, row, table, &writer, into: &condition)
+        guard condition.count <= Self.maxConditionBytes else { return }
+        let text = Array(condition.unsafeBytes)
+        guard !known.isFull || known.rows[text] != nil else { return }
+        known.rows[text, default: Candidate(transaction: transaction, isRemoved: isBefore)].balance += isBefore ? 1 : -1
     }
 
     private struct Output: ReversedOutput {
