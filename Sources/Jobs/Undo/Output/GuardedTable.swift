@@ -230,7 +230,7 @@ final class GuardedTable {
     @inline(__always)
     private func writeKey(_ row: borrowing RowReader, _ writer: inout ValueWriter, into sink: inout ByteSink) -> Bool {
         guard let (column, place) = integerKey else {
-            SQLOutput.writeCondition(on: table.conditionColumns, table.conditionLabels, isFirst: true, row, table, &writer, into: &sink)
+            SQLOutput.writeKeyCondition(row, table, &writer, into: &sink)
             return table.isFoundByKey
         }
         table.comparedLabels.append(column, isFirst: true, to: &sink)

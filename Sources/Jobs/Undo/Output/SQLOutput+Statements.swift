@@ -83,8 +83,19 @@ extension SQLOutput {
     static func writeCondition(
         _ rows: borrowing RowReader, _ table: UndoTable, _ writer: inout ValueWriter, into sink: inout ByteSink
     ) {
-        writeCondition(on: table.conditionColumns, table.conditionLabels, isFirst: true, rows, table, &writer, into: &sink)
+        writeKeyCondition(rows, table, &writer, into: &sink)
         writeCondition(on: table.comparedColumns, table.comparedLabels, isFirst: false, rows, table, &writer, into: &sink)
+    }
+
+    /// Appends the condition on the key of the row after the change, or on all its columns if it has no key.
+    static func writeKeyCondition(
+        _ rows: borrowing RowReader, _ table: UndoTable, _ writer: inout ValueWriter, into sink: inout ByteSink
+    ) {
+        let images = table.images
+        var isPlain = images.isConditionPlain
+        for column in images.conditionFloats where isPlain { isPlain = !isBeyondFloat(column, before: false, rows, table) }
+        guard !isPlain else { return writer.write(after: rows, as: .sql, labels: images.conditionLabels, into: &sink) }
+        writeCondition(on: images.conditionColumns, images.conditionLabels, isFirst: true, rows, table, &writer, into: &sink)
     }
 
     /// Appends conditions on some columns.

@@ -83,6 +83,10 @@ final class UndoColumns {
         let isFoundByKey: Bool
         /// The columns that are compared after a row was found by its key.
         let comparedColumns: [Int]
+        /// Whether the condition is the whole after image, with only a label before each value, unless ``FloatLimit`` applies.
+        let isConditionPlain: Bool
+        /// The FLOAT columns among the ``conditionColumns``.
+        let conditionFloats: [Int]
 
         fileprivate init(_ event: RowsEvent, _ table: UndoColumns) {
             let (map, parts) = (table.map, table.parts)
@@ -101,7 +105,13 @@ final class UndoColumns {
             // A column of the key may be generated. It is compared only if some other columns are not known, because its value is computed
             // from them.
             isFoundByKey = !key.isEmpty && key.allSatisfy(isKnown) && (key.allSatisfy { table.isNamed[$0] } || known.count < columns.count)
-            conditionColumns = isFoundByKey ? key : known
+            let condition = isFoundByKey ? key : known
+            let endings = isFoundByKey ? table.endings.key : table.endings.whole
+            conditionColumns = condition
+            isConditionPlain =
+                !condition.isEmpty && condition == map.columns.indices.filter { after[$0] >= 0 }
+                && condition.allSatisfy { map.columns[$0].type != .json && endings[$0].isEmpty }
+            conditionFloats = condition.filter { map.columns[$0].type == .float }
             conditionLabels = isFoundByKey ? parts.conditions.key : parts.conditions.whole
             // MySQL 5.7 and 8.0 find no row if the condition on a binary key is repeated. Only the text of a key needs a stricter one.
             comparedColumns = isFoundByKey && table.comparesAll ? known.filter { table.isText[$0] || !key.contains($0) } : []

@@ -104,7 +104,7 @@ enum FloatLimit {
     static func isBeyond(_ value: borrowing RowValue, _ wholeDigits: Int?) -> Bool {
         guard case .float = value.kind, let number = value.floatingPoint else { return false }
         let magnitude = Float(number.magnitude)
-        guard let wholeDigits else { return powers.contains(magnitude) }
+        guard let wholeDigits else { return magnitude == magnitude.rounded(.down) && powers.contains(magnitude) }
         return powers.indices.contains(wholeDigits) && powers[wholeDigits] == magnitude
     }
 }
