@@ -122,6 +122,31 @@ func orders(in path: String) throws -> [String] {
         }
     }
 
+    @Test func `GTIDs show a missing file under any name, and the reading can continue`() throws {
+        let folder = try TemporaryFolder()
+        let files = try zip(1...3, ["a", "b", "c"]).map { try folder.write(Corpus.bytes("mysql-5.7-form-gtid.00000\($0)"), $1) }
+        let (whole, partial) = (Self.read(files), Self.read([files[0], files[2]]))
+        let gaps = partial.errors.filter { $0.code == .incomplete }
+        #expect(gaps.map(\.path) == [files[2]] && gaps.first?.reason.contains("02fc00000001:8-9)") == true, "\(gaps)")
+        #expect(partial.changes == Self.read([files[0]]).changes + Self.read([files[2]]).changes)
+        #expect(!whole.errors.contains { $0.code == .incomplete })
+        // Neither another server's file nor an earlier one continues the log.
+        for other in [Corpus.path(Self.mysql), files[0]] {
+            #expect(!Self.read([files[1], other]).errors.contains { $0.code == .incomplete })
+        }
+    }
+
+    @Test func `without GTIDs of MySQL, the names of one server's files show a missing one`() throws {
+        let folder = try TemporaryFolder()
+        func codes(_ name: String, _ next: String) throws -> [RowChangeError.Code] {
+            Self.read([try folder.write(Corpus.bytes(Self.mariaDB), "log.000002"), try folder.write(Corpus.bytes(name), next)])
+                .errors.map(\.code)
+        }
+        #expect(try codes(Self.mariaDB, "log.000004") == [.incomplete])
+        for next in ["log.000003", "log.000001", "other.000004"] { #expect(try codes(Self.mariaDB, next) == [], "\(next)") }
+        #expect(try codes(Self.mysql, "log.000004") == [])
+    }
+
     @Test(arguments: Corpus.dividedRelayLogs + [Corpus.resentRelayLogs])
     func `each row of a replica's relay logs is returned once`(name: String) {
         let files = Corpus.relayLogs(name)

@@ -14,6 +14,8 @@ final class CommitFinder {
         fileprivate(set) var isPrepared = false
         /// The parts of a prepared transaction that are in compressed files, by the indexes of these files.
         fileprivate(set) var copies: [Int: FileCopier.Copy] = [:]
+        /// Nil without a GTID of MySQL.
+        fileprivate var mysqlGTID: GTID?
         fileprivate var hasRows = false
         /// The first reason why its rows are not known.
         fileprivate var problem: RowChangeError?
@@ -38,6 +40,7 @@ final class CommitFinder {
     private let copier = FileCopier()
     private var boundary = TransactionBoundary()
     private var relay = RelayLogState()
+    private var sequence: FileSequence = FileSequence()
     /// Nil between transactions.
     private var open: Transaction?
     /// XA transactions that are prepared and not decided, by their XIDs.
@@ -84,7 +87,11 @@ final class CommitFinder {
 
     /// - Returns: The transaction with rows that the event commits; nil if there is none.
     private func take(_ header: EventHeader) throws(RowChangeError) -> Transaction? {
-        guard let action = try action(of: header) else { return nil }
+        guard let action = try action(of: header) else {
+            // If a transaction continues in this file, its own events show whether a part is missing.
+            guard let missing = try sequence.take(header, in: events), open == nil else { return nil }
+            throw events.error(.incomplete, "files are missing before this one (\(missing)); also specify them")
+        }
         guard action != .aborts else {
             try interrupt(by: header)
             return nil
@@ -98,6 +105,7 @@ final class CommitFinder {
             return nil
         }
         open = nil
+        sequence.take(transaction.mysqlGTID)
         transaction.end = events.nextPosition
         return try end(transaction)
     }
@@ -147,7 +155,7 @@ final class CommitFinder {
         try events.decode { (event) throws(CodecError) in
             if header.type.opensGroup {
                 let group = try GTIDEvent(decoding: event, checksum: events.checksum)
-                transaction.gtid = group.gtid?.description
+                (transaction.gtid, transaction.mysqlGTID) = (group.gtid?.description, group.gtid)
                 transaction.commitMicroseconds = group.commitTime ?? transaction.commitMicroseconds
             } else if header.type == .mariaDBGTID {
                 transaction.gtid = try MariaDBGTIDEvent(decoding: event, checksum: events.checksum).gtid.description

@@ -12,7 +12,7 @@ public struct RowChangeError: Error, Hashable, Sendable, CustomStringConvertible
         public static let damaged = Code(description: "damaged")
         /// A file is encrypted, is compressed by another program than gzip or zstd, or has events that cannot be decoded. The reading ends.
         public static let unsupported = Code(description: "unsupported")
-        /// The beginning or the end of a transaction is not in the files. The reading can continue with the next transaction.
+        /// A part of a transaction, or a file between two paths, is missing. The reading can continue with the next transaction.
         public static let incomplete = Code(description: "incomplete")
         /// The binlog does not show which rows a transaction has changed. The reading can continue with the next transaction.
         public static let unknownRows = Code(description: "unknownRows")
