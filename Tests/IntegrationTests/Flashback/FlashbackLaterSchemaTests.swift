@@ -57,5 +57,28 @@ extension IntegrationTests {
             let spared = try await Self.run("flashback", reader + [keptCopy])
             #expect(spared.status == .code(0) && spared.text.contains("DELETE FROM `fb`.`kept`"), "\(spared.errors)")
         }
+
+        @Test("a swap with an older table is noticed without the later binlog")
+        func laterSwap() async throws {
+            let server = try await MySQLServer.start("swap")
+            try await server.execute(
+                """
+                CREATE DATABASE fb; USE fb; CREATE TABLE a (one INT, two INT); CREATE TABLE b LIKE a; CREATE TABLE kept LIKE a;
+                CREATE TABLE new_a (two INT, one INT); CREATE TABLE new_b LIKE new_a; CREATE USER reader; GRANT SELECT ON *.* TO reader;
+                """)
+            let time = try await server.value("SELECT UNIX_TIMESTAMP()")
+            try await eventually("the next second") { try await server.value("SELECT UNIX_TIMESTAMP()") != time }
+            let file = try await server.binlog(
+                of: ["a", "b", "kept"].map { "INSERT INTO fb.\($0) VALUES (11, 22)" }.joined(separator: ";"))
+            let folder = try TemporaryFolder("copy")
+            let copy = folder.path(URL(filePath: file).lastPathComponent)
+            try FileManager.default.copyItem(atPath: file, toPath: copy)
+            try await server.execute("USE fb; RENAME TABLE a TO old, new_a TO a; DROP TABLE old, b; ALTER TABLE new_b RENAME TO fb.b")
+            let schema = ["--schema", "mysql://reader@127.0.0.1:\(server.port)"]
+            for (table, row) in [("a", "@1=11, @2=22"), ("b", "@1=11, @2=22"), ("kept", "one=11, two=22")] {
+                let listed = try await Self.run("binlog-inspect", schema + ["--table", "fb.\(table)", copy])
+                #expect(listed.text.contains(row), "\(listed.text) \(listed.errors)")
+            }
+        }
     }
 }

@@ -43,6 +43,8 @@ package struct DefinitionWalk {
     private var originals: [String: String] = [:]
     /// The name of the next file, from the ROTATE event at the end of the last file; nil if there is no such event.
     private var nextFile: String?
+    /// The time of the latest event, in seconds since 1970.
+    private(set) var latestTime: UInt32 = 0
     /// The GTID event of the current transaction.
     private var identity: [UInt8] = []
     /// The hashes of the statements with GTIDs. Sources may overlap.
@@ -343,6 +345,7 @@ package struct DefinitionWalk {
 
     private mutating func takeEvent(_ header: EventHeader, _ walk: inout FileWalk) throws(CodecError) {
         nextFile = nil
+        latestTime = max(latestTime, header.timestamp)
         try reach?.take(header, &walk)
         switch header.type {
         case .gtid, .anonymousGTID, .gtidTagged, .mariaDBGTID:

@@ -46,11 +46,11 @@ extension MySQLConnection {
         return nil
     }
 
-    /// When each InnoDB table was created or last altered, in seconds since 1970.
+    /// When each InnoDB table was created, last altered or renamed, in seconds since 1970.
     ///
     /// Each ALTER TABLE of a column sets CREATE_TIME, and information_schema_stats_expiry does not apply to it. RENAME TABLE sets it only
     /// in MySQL 5.7 and MariaDB, where it is the time of the .frm file. Other engines keep it if only that file changes.
-    func creationTimes(of names: [TableName]) throws(ClientError) -> [TableName: UInt32] {
+    func changeTimes(of names: [TableName]) throws(ClientError) -> [TableName: UInt32] {
         guard !names.isEmpty else { return [:] }
         // In another zone, an hour of each year has two meanings.
         try query("SET NAMES utf8mb4, time_zone='+00:00'")
@@ -60,6 +60,28 @@ extension MySQLConnection {
                 + "AND TABLE_NAME IN (\(SQLText.list(Set(names.map(\.table)).sorted())))")
         var times: [TableName: UInt32] = [:]
         for row in list.rows.indices { times[list.tableName(row: row)] = list.text(row: row, column: 2).flatMap { UInt32($0) } }
+        // Older servers lack the column and do not need it, and the account may lack the privilege.
+        let renames = (try? renameTimes()) ?? [:]
+        return Dictionary(uniqueKeysWithValues: times.map { ($0.key, max($0.value, renames[$0.key.lowercased] ?? 0)) })
+    }
+
+    /// When a statement with a RENAME last named each table, by the names in lower case. The data dictionary does not record that, but
+    /// performance_schema has the statements since the server's start.
+    private func renameTimes() throws(ClientError) -> [TableName: UInt32] {
+        let list = try query(
+            "SELECT SCHEMA_NAME, QUERY_SAMPLE_TEXT, FLOOR(UNIX_TIMESTAMP(LAST_SEEN)) "
+                + "FROM performance_schema.events_statements_summary_by_digest WHERE COUNT_STAR > SUM_ERRORS "
+                + "AND (DIGEST_TEXT LIKE 'RENAME TABLE%' OR DIGEST_TEXT LIKE 'ALTER TABLE % RENAME %')")
+        var times: [TableName: UInt32] = [:]
+        for row in list.rows.indices {
+            guard let time = list.text(row: row, column: 2).flatMap({ UInt32($0) }) else { continue }
+            let event = QueryEvent.bytes(of: list.text(row: row, column: 1) ?? "", in: list.text(row: row, column: 0) ?? "")
+            let statement = try? TableStatement(QueryEvent(decoding: event.span.bytes, checksum: .none), isMariaDB: false)
+            for table in statement?.tables ?? [] {
+                let name = TableName(database: table.database, table: table.table).lowercased
+                times[name] = max(time, times[name] ?? 0)
+            }
+        }
         return times
     }
 }

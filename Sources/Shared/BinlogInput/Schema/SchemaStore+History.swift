@@ -39,7 +39,7 @@ extension SchemaStore {
         _ sources: [DefinitionWalk.Source], selecting rows: RowFilter = RowFilter(), maxLaterBytes: UInt64 = .max,
         meter: ProgressMeter?, logLine: @escaping (String) -> Void
     ) {
-        let reach = server == nil ? nil : LogReach(selecting: TransactionFilter())
+        let reach = server == nil && origin?.gtids == nil ? nil : LogReach(selecting: TransactionFilter())
         var walk = DefinitionWalk(log: firstLog, maxLaterBytes: maxLaterBytes, reach: reach, meter: meter)
         walk.read(sources)
         walk.read(after: sources)
@@ -48,8 +48,13 @@ extension SchemaStore {
             if isPartial, lacksRenamedTable(in: walk.log), (try? readAllDefinitions(from: server)) != nil {
                 return follow(sources, selecting: rows, maxLaterBytes: maxLaterBytes, meter: meter, logLine: logLine)
             }
-        } else if let gap = walk.end().gap {
-            logLine("\(gap): if tables were altered there, values may get the wrong columns; put that binlog file in the input's directory")
+        } else {
+            let gap = walk.end().gap
+            unread = origin?.unread(after: walk, gap: gap)
+            if let gap, unread == nil {
+                logLine(
+                    "\(gap): if tables were altered there, values may get the wrong columns; put that binlog file in the input's directory")
+            }
         }
         monitor.locked { log = walk.log }
     }

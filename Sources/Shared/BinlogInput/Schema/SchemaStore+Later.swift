@@ -2,24 +2,25 @@ import Common
 import MySQLClient
 import MySQLWire
 
-/// The part of the schema server's binlog that is after the inputs and could not be read. It may have moved or renamed columns.
+/// The part of the binlog between the inputs and the schema that could not be read. It may have moved or renamed columns.
 struct UnreadLog {
     var reason: String
     /// The time of the last transaction that was read, in seconds since 1970.
-    var start: UInt32
-    /// See ``MySQLConnection/creationTimes(of:)``. The names have the new names of databases.
-    var creationTimes: [TableName: UInt32]
+    var start: UInt32 = 0
+    /// See ``MySQLConnection/changeTimes(of:)``. The names have the new names of databases. A dump has no such times.
+    var changeTimes: [TableName: UInt32] = [:]
 
-    /// Whether a table of today was created and altered only before that part.
-    func spares(_ table: TableName) -> Bool { creationTimes[table].map { $0 < start } ?? false }
+    /// Whether a table of today was created, altered and renamed only before that part.
+    func spares(_ table: TableName) -> Bool { changeTimes[table].map { $0 < start } ?? false }
 }
 
 /// A server's schema describes the end of that server's binlog, but the inputs may be copies of older files.
 extension SchemaStore {
-    /// How much of the later binlog is read although CREATE_TIME shows no change. It does not show a RENAME TABLE or a dropped foreign key.
+    /// How much of the later binlog is read although the server shows no change. It does not show a dropped foreign key, or a RENAME
+    /// before its last start.
     private static let maxPrecautionBytes: UInt64 = 256 << 20
 
-    /// Whether the schema is from a server that has executed statements which are not known.
+    /// Whether the schema's server has executed statements after the inputs that are not known.
     package var lacksLaterStatements: Bool { unread != nil }
 
     /// Continues a walk in the binlog of the schema's server.
@@ -28,7 +29,7 @@ extension SchemaStore {
     /// - Returns: nil if the walk has reached the time of the schema.
     func readLater(_ walk: inout DefinitionWalk, from server: SchemaServer, selecting rows: RowFilter, maxBytes: UInt64) -> UnreadLog? {
         guard let last = walk.reach?.last else { return nil }
-        var unread = UnreadLog(reason: "", start: last.head.header.timestamp, creationTimes: [:])
+        var unread = UnreadLog(reason: "", start: last.head.header.timestamp)
         let selected = serverNames.filter { rows.wants(database: rewritten($0).database, table: $0.table) }
         do throws(ToolError) {
             var executed: GTIDSet?
@@ -38,8 +39,8 @@ extension SchemaStore {
                     executed = try? GTIDSet(parsing: connection.query("SELECT @@GLOBAL.gtid_executed").text(row: 0, column: 0) ?? "")
                 }
                 if let executed, !executed.isEmpty, let reach = walk.reach, executed.isSubset(of: reach.gtids) { return nil }
-                for (name, time) in try connection.creationTimes(of: serverNames) {
-                    unread.creationTimes[rewritten(name)] = time
+                for (name, time) in try connection.changeTimes(of: serverNames) {
+                    unread.changeTimes[rewritten(name)] = time
                 }
             } catch { throw ToolError(error) }
             let limit = selected.map(rewritten).allSatisfy(unread.spares) ? min(maxBytes, Self.maxPrecautionBytes) : maxBytes
@@ -63,7 +64,7 @@ extension SchemaStore {
         }
         guard !names.isEmpty else { return }
         let times: [TableName: UInt32]
-        do { times = try server.connect().creationTimes(of: names) } catch { throw ToolError(error) }
+        do { times = try server.connect().changeTimes(of: names) } catch { throw ToolError(error) }
         guard let name = names.filter({ times[$0].map { $0 > end && $0 <= time } == true }).min() else { return }
         throw ToolError(
             .failure, file: "--schema", "\(name.quoted) was altered after the input, so it may have been printed with the wrong columns",
@@ -79,6 +80,10 @@ extension SchemaStore {
     func doubt(about table: TableSchema) -> String? {
         let name = TableName(database: table.database, table: table.name)
         guard let unread, !unread.spares(name), !isSameInFormer(table) else { return nil }
+        guard isLive else {
+            return "it may have been altered between the inputs and this later dump (\(unread.reason)); add the later binlog files, or use "
+                + "--schema URL or an older dump; if no table was altered, delete GTID_PURGED and \"Dump completed\" from the dump"
+        }
         return "it may have been altered after the inputs, and the server's later binlog was not read (\(unread.reason)); add the later "
             + "binlog files, or specify an SQL dump from the time of the inputs with --schema"
     }

@@ -25,15 +25,7 @@ extension SchemaStore {
 
     /// Adds a statement that the server has executed without logging it, after all that the log has.
     package func assume(_ statement: String) {
-        // A QUERY event without a time and a default database. Its only status variable, Q_CHARSET_CODE, names utf8mb4.
-        let status: [UInt8] = [4, 45, 0, 45, 0, 45, 0]
-        var body = [UInt8](repeating: 0, count: 11)
-        body.append(littleEndian: UInt16(status.count))
-        body += status + [0] + Array(statement.utf8)
-        var event: [UInt8] = [0, 0, 0, 0, EventType.query.rawValue, 0, 0, 0, 0]
-        event.append(littleEndian: UInt32(EventHeader.byteCount + body.count))
-        event += [UInt8](repeating: 0, count: EventHeader.byteCount - event.count) + body
-        let bytes = event
+        let bytes = QueryEvent.bytes(of: statement, in: "")
         monitor.locked {
             log?.begin("the difference from --old-schema")
             do { log?.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), isMariaDB: false, at: 0, gtid: nil) } catch {}

@@ -36,7 +36,9 @@ package final class SchemaStore: @unchecked Sendable {  // After the log is foll
     private(set) var serverNames: [TableName] = []
     /// Whether only the definitions that a filter needs were read from the server.
     private(set) var isPartial = false
-    /// Nil if the statements up to the time of the schema are known, or if it is not from ``server``.
+    /// Nil if the schema is not from a file.
+    private(set) var origin: DumpOrigin?
+    /// Nil if the statements up to the time of the schema are known, or if a file does not show its time.
     var unread: UnreadLog?
     /// What the user has said about the tables of the log. Set it before the log is read.
     package var hints = TableHints()
@@ -86,6 +88,7 @@ package final class SchemaStore: @unchecked Sendable {  // After the log is foll
                 // A file does not say which tables are missing in it.
                 let schema = DatabaseSchema(tables: try SchemaText.tables(parsing: text), knowsForeignKeys: false)
                 self.init(rewrite.renamed(schema), of: source, isLive: false, rewrite: rewrite, logLine: logLine)
+                origin = DumpOrigin(of: text)
             } catch {
                 let isMisencoded = error.code == .unsupported
                 throw ToolError(

@@ -1,0 +1,42 @@
+import Common
+
+/// When a schema file was dumped, as far as mysqldump has recorded that. A dump does not record when its tables were altered.
+struct DumpOrigin {
+    /// The time is that of the client's zone, which the dump does not name. No zone is further ahead of UTC.
+    private static let maxZoneSeconds: Int = 14 * 3600
+
+    /// The transactions that the server had executed; nil if the dump has no GTID_PURGED.
+    private(set) var gtids: GTIDSet?
+    /// The earliest time that "Dump completed" can mean, in seconds since 1970; nil if the dump has no such line.
+    private var earliestTime: Int?
+
+    init(of text: [UInt8]) {
+        for line in text.lazy.split(separator: UInt8(ascii: "\n")) {
+            if line.starts(with: "SET @@GLOBAL.GTID_PURGED".utf8) || line.starts(with: "/* SET @@GLOBAL.GTID_PURGED".utf8) {
+                let statement = text[line.startIndex...].prefix { $0 != UInt8(ascii: ";") }
+                let set = statement.split(separator: UInt8(ascii: "'"), omittingEmptySubsequences: false).dropLast().last ?? []
+                gtids = try? GTIDSet(parsing: String(decoding: set.drop { $0 == UInt8(ascii: "+") }, as: UTF8.self))
+            } else if line.starts(with: "-- Dump completed on ".utf8) {
+                let fields = Array(line).split { !$0.isASCIIDigit }.compactMap { UInt16(String(decoding: $0, as: UTF8.self)).map(Int.init) }
+                guard fields.count == 6 else { continue }
+                let time = CivilTime(date: (fields[0], fields[1], fields[2]), clock: (fields[3], fields[4], fields[5]))
+                if time.exists { earliestTime = time.secondsSince1970 - Self.maxZoneSeconds }
+            }
+        }
+    }
+
+    /// The part of the binlog before the dump that a walk has not read; nil if the dump does not prove that there is one. A dump that is
+    /// older than the end of the inputs does not depend on later files.
+    ///
+    /// - Parameter gap: why the walk lacks files; nil if it knows of none.
+    func unread(after walk: DefinitionWalk, gap: String?) -> UnreadLog? {
+        guard let gtids, let reach = walk.reach, !reach.selected.isEmpty, !gtids.intersection(reach.gtids).isEmpty else {
+            guard let gap, let earliestTime, earliestTime > walk.latestTime else { return nil }
+            return UnreadLog(reason: gap)
+        }
+        let missing = gtids.subtracting(reach.gtids)
+        // The older dump of a replica may have errant transactions.
+        guard !missing.isEmpty, reach.selected.isSubset(of: gtids) || !missing.intersection(reach.skipped).isEmpty else { return nil }
+        return UnreadLog(reason: gap ?? "the inputs lack \(TransactionMatches.text(missing))")
+    }
+}
