@@ -2,8 +2,8 @@ import Common
 
 /// Finds the values of a row that repeat a masked value, or a part of one.
 ///
-/// A binlog does not record which columns are generated, and a row image has them like any other column. But `UPPER(iban)`,
-/// `RIGHT(iban, 4)` and `doc->>'$.iban'` show themselves by their values, as do the copies that applications and triggers write.
+/// No definition shows the copies that applications and triggers write. But copies such as `UPPER(iban)` and `RIGHT(iban, 4)` show
+/// themselves by their values.
 struct DerivedValues: ~Copyable {
     /// Shorter values are equal by chance. Masking such a value would also reveal the masked one.
     private static let minByteCount: Int = 4

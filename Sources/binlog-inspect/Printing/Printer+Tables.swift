@@ -47,6 +47,11 @@ extension Printer {
                 options.notices.logLine(
                     about: "masking \(map.printedName)",
                     "the column names of \(map.printedName) are unknown, so --redact masks all columns; add --schema")
+            } else if !printing.awaitsRedaction, defined.columns.allSatisfy(\.isGenerated) {
+                options.notices.logLine(
+                    about: "masking \(map.printedName)",
+                    "the definition of \(map.printedName) is unknown, so --redact masks all columns, because any of them may be "
+                        + "generated from a masked one; add --schema with this table")
             }
         }
         if map.database == options.accountDatabase, AccountTables.names.contains(map.table) {
@@ -57,22 +62,25 @@ extension Printer {
         if options.redaction != nil, masked.contains(false) { printing.redacted = masked }
     }
 
-    /// A table with its generated columns marked, as far as the schema or the statements in the log show them.
+    /// A table in which each column is marked as generated, unless the schema or the statements in the log show that it is not. A binlog
+    /// does not record that, and a value such as `MD5(iban)` does not show it.
     ///
     /// - Returns: also the columns that its expressions read, in lower case; nil if they are not known.
     private func definition(of map: TableMapEvent, at offset: UInt64) -> (table: TableMapEvent, inputs: Set<String>?) {
-        var defined = map
-        if case .same(let table)? = options.schema?.match(&defined, at: file.place.order(at: offset)) {
+        var marked = map
+        if case .same(let table)? = options.schema?.match(&marked, at: file.place.order(at: offset)) {
             return (map, table.mentions.inExpressions.isEmpty ? nil : table.mentions.inExpressions)
         }
-        if let survey = file.survey { try? survey.log.history.complete(&defined, at: survey.place.order(at: offset)) }
+        marked = map
+        for index in marked.columns.indices { marked.columns[index].isGenerated = true }
+        var (defined, nameless) = (marked, marked)
+        let history = file.survey?.log.history ?? options.schema?.history
+        try? history?.complete(&defined, at: (file.survey?.place ?? file.place).order(at: offset))
         // The tables that a stream has created complete only an event without names.
-        var nameless = map
         for index in nameless.columns.indices { nameless.columns[index].name = nil }
         file.created?.complete(&nameless, at: file.place.order(at: offset))
-        var marked = map
-        for index in map.columns.indices where defined.columns[index].isGenerated || nameless.columns[index].isGenerated {
-            marked.columns[index].isGenerated = true
+        for index in marked.columns.indices {
+            marked.columns[index].isGenerated = defined.columns[index].isGenerated && nameless.columns[index].isGenerated
         }
         return (marked, nil)
     }
@@ -128,14 +136,24 @@ extension Printer {
         }
     }
 
-    /// Without a schema, the binlog shows only that a table has children. Any selected table of its database may be one.
+    /// Without a schema, any selected table may be a child, even one of another database. See ``mayCascade(from:_:)``.
     private func possibleCascades(from table: TableMapEvent, _ printing: TablePrinting) -> [TablePrinting.Cascade] {
-        guard table.hasReferencedFlag, !options.rows.selectsRows, options.rows.mayInclude(database: table.database, table: ""),
-            !options.rows.excludes(database: table.database.utf8)
-        else { return [] }
-        let note = "a DELETE in \(table.printedName) may have cascaded to a selected table; add --schema to check that"
-        // Nearly all UPDATEs of a parent leave its key as it is, so an omitted one does not end the script.
-        return [TablePrinting.Cascade(isOnDelete: true, columns: printing.isWanted ? Array(table.columns.indices) : [], note: note)]
+        guard options.rows.changes.isEmpty, !printing.isWanted || options.rows.conditions.isEmpty else { return [] }
+        printing.isKnownParent = table.hasReferencedFlag
+        let note = "a change to \(table.printedName) may have cascaded to a selected table; add --schema to check that"
+        // Nearly all keys reference the primary key. If each omitted UPDATE counted, nearly every script would end early.
+        let isAnyColumn = printing.isWanted && (table.hasReferencedFlag || isMariaDB)
+        return [TablePrinting.Cascade(isOnDelete: true, columns: isAnyColumn ? Array(table.columns.indices) : printing.key, note: note)]
+    }
+
+    /// Whether the current statement may have used one of the table's ``TablePrinting/cascades``.
+    func mayCascade(from table: TablePrinting, _ header: EventHeader) -> Bool {
+        guard !table.cascades.isEmpty else { return false }
+        if table.isKnownParent { return true }
+        // MariaDB maps each table to which a statement may cascade.
+        if isMariaDB { return transaction.selectedMapCount > (table.isWanted ? 1 : 0) }
+        // A server that applies row events does not set the flag.
+        return !flagsReferences || header.serverID != file.serverID || transaction.hasLostThread
     }
 
     /// The foreign key by which the rows of an event may have changed selected ones without row events; nil if there is none.

@@ -53,6 +53,8 @@ struct Printer: ~Copyable {
     var zone: SessionZone
     var triggerChecks: TriggerChecks = TriggerChecks()
     private(set) var isMariaDB = false
+    /// See ``ServerVersion/flagsReferences``.
+    private(set) var flagsReferences: Bool = false
 
     /// The name of the file without its folder, as a JSON string.
     private(set) var fileNameInJSON: [UInt8] = []
@@ -179,7 +181,8 @@ struct Printer: ~Copyable {
         fileNameInJSON = name.bytes.array
         tables.removeAll()
         earlierDecoder = decoder.take() ?? earlierDecoder
-        isMariaDB = ServerVersion(parsing: next.description?.serverVersion ?? "").isMariaDB
+        let version = ServerVersion(parsing: next.description?.serverVersion ?? "")
+        (isMariaDB, flagsReferences) = (version.isMariaDB, version.flagsReferences)
         guard let description = next.description else { return }
         layout = EventLayout(description)
         var decoder = RowDecoder(format: description)
@@ -259,7 +262,9 @@ struct Printer: ~Copyable {
         case .mariaDBGTID: try takeMariaDBGTID(event, place, checksum)
         case .query: try takeQuery(event, header, place, checksum, hasLine: place != nil)
         case .rowsQuery, .annotateRows: try takeRowsQuery(header, event, checksum)
-        case .tableMap: try takeTableMap(event, at: place?.offset ?? contextOffset, checksum)
+        case .tableMap:
+            try takeTableMap(event, at: place?.offset ?? contextOffset, checksum)
+            if isMariaDB, !selectsAll, table(of: header, event)?.isWanted == true { transaction.selectedMapCount += 1 }
         case .executeLoadQuery where tellsStory:
             let load = try ExecuteLoadQueryEvent(decoding: event, checksum: checksum)
             transaction.charset = load.statement.clientCharset
@@ -497,7 +502,8 @@ struct Printer: ~Copyable {
         if selectsChanges, action.kind == .update, transaction.clientThread.map(options.rows.wants(thread:)) != false {
             try checkChanges(head.decoded(event, checksum: checksum), table)
         }
-        let cascade = table.cascades.isEmpty ? nil : try cascade(in: event, head.decoded(event, checksum: checksum), head.plan, table)
+        let cascade =
+            mayCascade(from: table, header) ? try cascade(in: event, head.decoded(event, checksum: checksum), head.plan, table) : nil
         if let cascade { try handle(cascade, of: table) }
         if isWanted, table.awaitsRedaction {
             options.redaction?.recordRows()

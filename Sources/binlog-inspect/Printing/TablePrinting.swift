@@ -37,6 +37,8 @@ final class TablePrinting {
     var lastName: TableName
     /// The foreign keys by which its changes reach selected tables. Each is removed when it was reported.
     var cascades: [Cascade] = []
+    /// Whether the schema or the binlog's flag shows that the table has children. Otherwise ``cascades`` are only possible.
+    var isKnownParent: Bool = true
     private var hasReportedUnknownSigns = false
 
     struct Cascade {

@@ -25,6 +25,8 @@ struct TransactionState: ~Copyable {
     var query: [UInt8] = []
     /// The original bytes of the statement if it could not be converted completely; else empty.
     var queryBytes: [UInt8] = []
+    /// How many TABLE_MAPs of the current statement are of selected tables. Only for MariaDB.
+    var selectedMapCount: Int = 0
     var counts = Counts()
     /// The comment line before it, until it is printed.
     var heading = ByteSink(capacity: 256)
@@ -61,6 +63,7 @@ struct TransactionState: ~Copyable {
     mutating func forgetStatement() {
         Self.clear(&query)
         Self.clear(&queryBytes)
+        selectedMapCount = 0
     }
 
     /// Most arrays are empty, and emptying one costs more than checking it.

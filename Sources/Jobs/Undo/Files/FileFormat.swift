@@ -19,7 +19,7 @@ final class FileFormat: Sendable {
         layout = EventLayout(description)
         let version = ServerVersion(parsing: description.serverVersion)
         isMariaDB = version.isMariaDB
-        flagsReferences = !isMariaDB && (version.major, version.minor) >= (5, 7)
+        flagsReferences = version.flagsReferences
     }
 
     /// The checksum at the end of events.

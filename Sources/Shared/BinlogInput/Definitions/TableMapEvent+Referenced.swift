@@ -5,3 +5,8 @@ extension TableMapEvent {
     /// never set it.
     package var hasReferencedFlag: Bool { flags & 1 << 1 != 0 }
 }
+
+extension ServerVersion {
+    /// Whether the server sets ``TableMapEvent/hasReferencedFlag`` for the statements of its clients.
+    package var flagsReferences: Bool { !isMariaDB && (major, minor) >= (5, 7) }
+}

@@ -19,6 +19,7 @@ import Testing
     @Test("no row is printed if a name matches no column", arguments: [false, true])
     func misspelt(isPiped: Bool) async throws {
         var log = ScriptedLog()
+        log.query("CREATE TABLE t (name LONGTEXT, bank_iban LONGTEXT)")
         log.insert(["name": "visible", "bank_iban": "SECRET"])
         for options in Self.formats + [["--history", "d.t"], ["--limit", "9"]] {
             let result = try await log.inspect(["--redact", "name,iban"] + options, isPiped: isPiped)
@@ -40,11 +41,16 @@ import Testing
     func severalTables(isPiped: Bool) async throws {
         var log = ScriptedLog()
         log.insert(["name": "first", "iban": "SECRET"])
-        let schema = "CREATE TABLE d.pay (name LONGTEXT, wage LONGTEXT)"
+        let schema = "CREATE TABLE d.t (name LONGTEXT, iban LONGTEXT); CREATE TABLE d.pay (name LONGTEXT, wage LONGTEXT)"
         expect(try await log.inspect(["--redact", "iban,wage"], isPiped: isPiped, schema: schema), has: ["first"])
+        log = ScriptedLog()
+        log.query("CREATE TABLE t (name LONGTEXT, iban LONGTEXT)")
+        log.query("CREATE TABLE pay (name LONGTEXT, wage LONGTEXT)")
+        log.insert(["name": "first", "iban": "SECRET"])
         log.insert(["name": "second", "wage": "SECRET"], into: "pay")
         expect(try await log.inspect(["--redact", "iban,wage"], isPiped: isPiped), has: ["first", "second"])
-        let limited = try await log.inspect(["--redact", "iban,wage", "--format", "json", "--limit", "1"], isPiped: isPiped)
+        let limited = try await log.inspect(
+            ["--redact", "iban,wage", "--format", "json", "--type", "insert", "--limit", "1"], isPiped: isPiped)
         expect(limited, code: isPiped ? 64 : 0)
         #expect(limited.text.split(separator: "\n").count == (isPiped ? 0 : 1))
     }
@@ -65,6 +71,7 @@ import Testing
         var log = ScriptedLog()
         // JSON has six bytes for each of these characters.
         for _ in 0..<7 { log.insert(["text": String(repeating: "\u{1}", count: 1 << 20)], into: "large") }
+        log.query("CREATE TABLE t (name LONGTEXT, iban LONGTEXT)")
         log.insert(["name": "last", "iban": "SECRET"])
         let options = ["--redact", "iban", "--format", "json"]
         let (masked, plain) = (try await log.inspect(options), try await log.inspect(["--format", "json"]))
@@ -114,9 +121,31 @@ import Testing
         }
     }
 
-    @Test("a value that repeats a masked value or a part of it is masked without a definition", arguments: [false, true])
+    @Test("without a definition, a table with a masked column shows no value, and other tables stay visible", arguments: [false, true])
+    func undefined(isPiped: Bool) async throws {
+        var log = ScriptedLog()
+        log.insert(["iban": "de12", "digest": "SECRET"])
+        log.insert(["name": "visible"], into: "other")
+        for schema in [nil, "CREATE TABLE d.other (name LONGTEXT)"] {
+            for format in Self.formats {
+                let result = try await log.inspect(["--redact", "iban"] + format, isPiped: isPiped, schema: schema)
+                expect(result, has: ["visible", "the definition of d.t is unknown", "add --schema"])
+            }
+        }
+    }
+
+    @Test("a column that was dropped since may have been generated")
+    func dropped() async throws {
+        var log = ScriptedLog()
+        log.insert(["name": "visible", "iban": "de12", "digest": "SECRET"])
+        log.query("ALTER TABLE t DROP COLUMN digest")
+        expect(try await log.inspect(["--redact", "iban"], schema: "CREATE TABLE d.t (name LONGTEXT, iban LONGTEXT)"), has: ["visible"])
+    }
+
+    @Test("a value that repeats a masked value or a part of it is masked, although it is not generated", arguments: [false, true])
     func derived(isPiped: Bool) async throws {
         var log = ScriptedLog()
+        log.query("CREATE TABLE t (name LONGTEXT, iban LONGTEXT, upper LONGTEXT, tail LONGTEXT, label LONGTEXT)")
         log.insert(["name": "visible", "iban": "de12 secret é", "upper": "DE12SECRETÉ", "tail": "SECRET", "label": "to: De12 SECRET É!"])
         log.insert(["name": "unrelated", "iban": "de1", "upper": "code12", "tail": "SECONDS", "label": ""])
         log.insert(["name": "minimal", "iban": nil, "upper": nil, "tail": nil, "label": "to: SECRET"])
