@@ -8,7 +8,7 @@ import Testing
     private typealias Column = RowScript.Column
 
     /// Whether a server's answer is the value of a row image.
-    private func isSame(_ column: Column, _ answer: String) throws -> Bool {
+    private func isSame(_ column: Column, _ answer: String, keeping details: ReadBack.Details = []) throws -> Bool {
         var decoder = RowDecoder(format: RowScript.format)
         let map = try decoder.addTable(RowScript.tableMap([column]).span.bytes) { $0.columns[0].collation = column.collation }
         let event = RowScript.insert([column])
@@ -19,8 +19,8 @@ import Testing
         var writer = ValueWriter()
         var logged = ByteSink()
         var read = ByteSink()
-        readBack.append(logged: rows.after(0), &writer, into: &logged)
-        readBack.append(read: Array(answer.utf8), into: &read)
+        readBack.append(logged: rows.after(0), keeping: details, &writer, into: &logged)
+        readBack.append(read: Array(answer.utf8), keeping: details, into: &read)
         return logged.bytes.array == read.bytes.array
     }
 
@@ -40,6 +40,15 @@ import Testing
         for (column, same, other) in cases {
             for answer in same + other { #expect(try isSame(column, answer) == same.contains(answer), "\(column.type), \(answer)") }
         }
+    }
+
+    @Test("numbers that SQL takes for equal differ if the server shows that")
+    func details() throws {
+        let negativeZero = Column(type: .float, metadata: [4], value: [0, 0, 0, 0x80])
+        #expect(try isSame(negativeZero, "0") && isSame(negativeZero, "-0", keeping: .signOfZero))
+        #expect(try !isSame(negativeZero, "0", keeping: .signOfZero))
+        #expect(try isSame(Column.json(1), "1.0", keeping: .zerosInJSON) && !isSame(Column.json(1), "1", keeping: .zerosInJSON))
+        #expect(try isSame(Column.json(1e20), "1.0e20", keeping: .zerosInJSON))
     }
 
     @Test("of long values, a message shows the part that differs")

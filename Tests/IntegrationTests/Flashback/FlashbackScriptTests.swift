@@ -113,6 +113,10 @@ private struct ScriptBench {
             let numbers = "CREATE TABLE t (j JSON, n INT); INSERT INTO t VALUES ('1.0', 3)"
             try await undo(numbers, "INSERT INTO t VALUES ('1', 3)", rows: "1.0 3")
         }
+        // MariaDB stores -0 as 0.
+        if server.tested.isMySQL {
+            try await undo("CREATE TABLE t (f DOUBLE, n INT); INSERT INTO t VALUES (-0e0, 3)", "INSERT INTO t VALUES (0, 3)", rows: "-0 3")
+        }
         // Long values are compared by checksums. Both blobs end with their own CRC-32.
         let long = "CREATE TABLE t (id INT PRIMARY KEY, s TEXT, b BLOB)"
         func sealed(_ letter: String) -> String {

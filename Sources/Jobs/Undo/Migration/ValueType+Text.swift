@@ -56,6 +56,8 @@ extension ValueType {
 
     /// - Returns: Whether a FLOAT or DOUBLE has this value.
     func encode(_ number: Double, into bytes: inout [UInt8]) -> Bool {
+        // The rounding of FLOAT(M,D) turns -0 into 0.
+        let number = number == 0 && rounding.count == 2 ? 0 : number
         func stored(_ number: Double) -> Double { kind == .float ? Double(Float(number)) : number }
         guard number.isFinite, stored(number) == number, number >= 0 || column.isUnsigned != true else { return false }
         if rounding.count == 2 {

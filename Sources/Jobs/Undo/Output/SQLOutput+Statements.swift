@@ -100,20 +100,29 @@ extension SQLOutput {
         for column in columns where !table.comparesAll || isExact(column, before: isBefore, rows, table) {
             writeCondition(on: column, labels, isFirst: isFirst, before: isBefore, rows, table, &writer, into: &sink)
             isFirst = false
-            if table.columns.comparesJSONText, !table.isFoundByKey, table.map.columns[column].type == .json {
+            if table.columns.hasAmbiguousNumbers, labels === table.comparedLabels {
                 writeTextCondition(on: column, before: isBefore, rows, table, &writer, into: &sink)
             }
         }
         if isFirst { sink.append("1") }
     }
 
-    /// Appends a second condition on a JSON column. As JSON, 1 equals 1.0, so a statement could change another row that has no key.
+    /// Appends a second condition if SQL takes another value for equal: `1` for `1.0` in JSON, or -0 for 0. Otherwise a statement could
+    /// change another row that has no key, and `--verify` would miss a change.
     private static func writeTextCondition(
         on column: Int, before isBefore: Bool, _ rows: borrowing RowReader, _ table: UndoTable, _ writer: inout ValueWriter,
         into sink: inout ByteSink
     ) {
+        let isJSON = table.map.columns[column].type == .json
+        if !isJSON {
+            let after = table.afterIndices[column]
+            let number = after >= 0 && !isBefore ? rows.after(after).floatingPoint : rows.before(table.beforeIndices[column]).floatingPoint
+            guard number == 0 else { return }
+        }
         sink.append(" AND CAST(")
         sink.append(contentsOf: table.names[column])
+        // A server prints FLOAT(M,D) with D decimals.
+        if !isJSON { sink.append("*1e0") }
         sink.append(" AS CHAR)<=>CAST(")
         write(column, before: isBefore, rows, table, &writer, into: &sink)
         sink.append(" AS CHAR)")

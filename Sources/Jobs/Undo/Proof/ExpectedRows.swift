@@ -32,6 +32,7 @@ final class ExpectedRows {
     private static let sampledRows = 64
 
     let table: ProofTable
+    private let details: ReadBack.Details
     private(set) var rows: [Row] = []
     private var values = ByteSink(capacity: 1 << 10)
     /// The SQL that selects each row: a condition, or a literal for each filter. A literal that is too long is empty.
@@ -42,7 +43,8 @@ final class ExpectedRows {
     private var writer = ValueWriter()
     private var queryCount = 0
 
-    init(_ table: ProofTable) { self.table = table }
+    /// - Parameter details: Those that the server shows. Without a key, they may be all that tells two rows apart.
+    init(_ table: ProofTable, keeping details: ReadBack.Details) { (self.table, self.details) = (table, details) }
 
     var byteCount: Int { values.count + texts.count }
 
@@ -109,7 +111,7 @@ final class ExpectedRows {
     private func append(_ value: borrowing RowValue, _ readBack: ReadBack) {
         let start = beginValue()
         guard !value.isNull else { return }
-        readBack.append(logged: value, &writer, into: &values)
+        readBack.append(logged: value, keeping: details, &writer, into: &values)
         endValue(at: start)
     }
 
@@ -269,7 +271,7 @@ final class ExpectedRows {
         for position in table.columns.indices {
             let start = beginValue()
             guard position < found.count, let value = found[position] else { continue }
-            table.columns[position].readBack.append(read: value, into: &values)
+            table.columns[position].readBack.append(read: value, keeping: details, into: &values)
             endValue(at: start)
         }
     }

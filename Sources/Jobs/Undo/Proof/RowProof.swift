@@ -98,7 +98,7 @@ final class RowProof {
             group = nil
         }
         if groups.count >= Self.maxKeptTables + 2 * open.count { groups = groups.filter { !$0.value.rows.isEmpty } }
-        let chosen = group ?? ExpectedRows(known)
+        let chosen = group ?? ExpectedRows(known, keeping: target.shownDetails)
         groups[known.name] = chosen
         current = (known, chosen)
         return true

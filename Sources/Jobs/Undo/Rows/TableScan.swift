@@ -76,7 +76,7 @@ final class TableScan {
     func match(_ run: ArraySlice<RowWriter.Write>) throws(ToolError) -> Match {
         let source = changes[run[run.startIndex].change].source
         let layout = ProofTable(source.sql, present: source.table.layout.present, readsGenerated: false)
-        let expected = ExpectedRows(layout)
+        let expected = ExpectedRows(layout, keeping: target.shownDetails)
         var rows: [Int] = []
         for write in run {
             changes.read(write.change) { row, sql in rows.append(expected.add(row, before: false, sql, layout, count: 1, at: nil)) }

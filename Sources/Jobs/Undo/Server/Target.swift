@@ -30,6 +30,8 @@ final class Target {
 
     var isMariaDB: Bool { session.connection.isMariaDB }
     var isMySQL8OrLater: Bool { !isMariaDB && !session.connection.serverVersion.hasPrefix("5.") }
+    /// What its responses show. MariaDB prints -0 as 0, and MySQL 5.7 prints `1.0` in JSON as `1`.
+    var shownDetails: ReadBack.Details { isMariaDB ? [] : isMySQL8OrLater ? [.signOfZero, .zerosInJSON] : .signOfZero }
 
     /// The command's byte, and the header of the packet.
     private static let statementOverheadBytes = 64

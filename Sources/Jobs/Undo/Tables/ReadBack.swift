@@ -23,6 +23,16 @@ struct ReadBack: Hashable, Sendable {
         case json
     }
 
+    /// Differences between numbers that SQL takes for equal. A normal form drops them unless they are asked for.
+    struct Details: OptionSet {
+        let rawValue: UInt8
+
+        /// -0 and 0 in a FLOAT or DOUBLE.
+        static let signOfZero: Details = Details(rawValue: 1)
+        /// `1.0` and `1` in JSON.
+        static let zerosInJSON: Details = Details(rawValue: 2)
+    }
+
     /// The SQL that reads the column.
     let expression: [UInt8]
     private let form: Form
@@ -57,12 +67,12 @@ struct ReadBack: Hashable, Sendable {
     // MARK: - Normal forms
 
     /// Appends the normal form of a value of a row image. It must not be NULL.
-    func append(logged value: borrowing RowValue, _ writer: inout ValueWriter, into sink: inout ByteSink) {
+    func append(logged value: borrowing RowValue, keeping details: Details = [], _ writer: inout ValueWriter, into sink: inout ByteSink) {
         let start = sink.count
         switch value.kind {
         case .integer(_, isUnsigned: false): sink.append(decimal: Int64(bitPattern: value.integer ?? 0))
         case .integer, .bit, .year, .enumeration, .set: sink.append(decimal: value.integer ?? 0)
-        case .float, .double: return Self.append(value.floatingPoint ?? 0, &sink)
+        case .float, .double: return Self.append(value.floatingPoint ?? 0, details, &sink)
         case .decimal(let precision, let scale): DecimalFormat(precision: precision, scale: scale).write(value.raw, into: &sink)
         case .timestamp, .oldTimestamp, .mariaTimestamp:
             ValueWriter.write(temporal: value.raw, value.kind, &sink)
@@ -76,14 +86,14 @@ struct ReadBack: Hashable, Sendable {
         case .text, .binary, .fixedBinary, .address, .geometry, .vector, .null: sink.append(value.raw)
         }
         if case .bytes(let length) = form { for _ in 0..<max(0, length - (sink.count - start)) { sink.append(UInt8(0)) } }
-        normalize(from: start, &sink)
+        normalize(from: start, details, &sink)
     }
 
     /// Appends the normal form of a value that a server has sent for ``expression``.
-    func append(read bytes: [UInt8], into sink: inout ByteSink) {
+    func append(read bytes: [UInt8], keeping details: Details = [], into sink: inout ByteSink) {
         let start = sink.count
         sink.append(contentsOf: bytes)
-        normalize(from: start, &sink)
+        normalize(from: start, details, &sink)
     }
 
     /// The length of `2026-11-21 12:34:56`.
@@ -93,7 +103,7 @@ struct ReadBack: Hashable, Sendable {
     private static let point = UInt8(ascii: ".")
 
     /// Brings the text at the end of a sink into the normal form.
-    private func normalize(from start: Int, _ sink: inout ByteSink) {
+    private func normalize(from start: Int, _ details: Details, _ sink: inout ByteSink) {
         let text = sink.unsafeBytes[start...]
         switch form {
         case .bytes: break
@@ -110,11 +120,11 @@ struct ReadBack: Hashable, Sendable {
         case .double:
             guard let number = Double(String(decoding: text, as: UTF8.self)) else { return }
             sink.truncate(to: start)
-            Self.append(number, &sink)
+            Self.append(number, details, &sink)
         case .json:
             let json = Array(text)
             sink.truncate(to: start)
-            Self.append(json: json, &sink)
+            Self.append(json: json, details, &sink)
         }
     }
 
@@ -124,15 +134,16 @@ struct ReadBack: Hashable, Sendable {
         sink.truncate(to: text[last] == point ? last : last + 1)
     }
 
-    /// MariaDB stores -0 as 0, and SQL takes them for equal.
-    private static func append(_ number: Double, _ sink: inout ByteSink) { sink.append(number == 0 ? 0 : number) }
+    private static func append(_ number: Double, _ details: Details, _ sink: inout ByteSink) {
+        sink.append(number == 0 && !details.contains(.signOfZero) ? 0 : number)
+    }
 
     /// The most bytes of a double in JSON, as servers print it: a sign, `0.`, 14 zeros and 17 digits.
     private static let maxDoubleBytes = 34
     private static let maxDoubleDigits = 17
 
-    /// Appends JSON text with one spelling for each double and character. MySQL 5.7 prints `1` where later releases print `1.0`.
-    private static func append(json text: [UInt8], _ sink: inout ByteSink) {
+    /// Appends JSON text with one spelling for each double and character.
+    private static func append(json text: [UInt8], _ details: Details, _ sink: inout ByteSink) {
         let digits = zero...UInt8(ascii: "9")
         var start = 0
         while start < text.count {
@@ -148,7 +159,8 @@ struct ReadBack: Hashable, Sendable {
                 let isDouble =
                     !text[start..<end].allSatisfy(digits.contains) && end - start <= maxDoubleBytes
                     && mantissa.drop { $0 == zero || $0 == point }.count(where: digits.contains) <= maxDoubleDigits
-                if isDouble, let number = Double(String(decoding: text[start..<end], as: UTF8.self)) {
+                let keepsZeros = details.contains(.zerosInJSON) && mantissa.endIndex == end && text[end - 1] == zero
+                if isDouble, !keepsZeros, let number = Double(String(decoding: text[start..<end], as: UTF8.self)) {
                     sink.append(number)
                     start = end
                     continue

@@ -9,8 +9,8 @@ final class UndoColumns {
     let comparisons: [ColumnComparison]
     /// Whether a row that is found by its key must also have all other values that are known of it.
     let comparesAll: Bool
-    /// Whether a row without a key must also have the text of its JSON values. The modes with a target compare JSON by value.
-    let comparesJSONText: Bool
+    /// Whether a column can have different values that SQL takes for equal: `1` and `1.0` in JSON, or 0 and -0.
+    let hasAmbiguousNumbers: Bool
     /// Whether a column is text. Different texts, such as `a` and `A`, can be equal as keys, according to the collation.
     let isText: [Bool]
     /// Columns that SQL can name: neither hidden columns of indexes nor generated columns.
@@ -35,7 +35,7 @@ final class UndoColumns {
         self.map = map
         self.comparisons = comparisons
         self.comparesAll = comparesAll
-        comparesJSONText = !comparesAll && map.columns.contains { $0.type == .json }
+        hasAmbiguousNumbers = map.columns.contains { [.json, .float, .double].contains($0.type) }
         parts = TableSQL(map, comparisons)
         isNamed = map.columns.map { !$0.isGenerated && !$0.isHidden && ($0.name != nil || map.fate == nil) }
         filled = Self.filledColumns(map)

@@ -13,6 +13,7 @@ extension IntegrationTests.FlashbackAfterWrites {
             "--part-rows without a key": server.obeysPartRows,
             "values": server.restoresEveryType,
             "equal numbers": server.restoresEqualNumbers,
+            "rows that differ only in equal numbers": server.tellsEqualNumbersApart,
             "identical rows": server.countsIdenticalRows,
             "a write between the scans": server.noticesWriteBetweenScans,
             "changed keys": server.movesKeysTogether,
@@ -154,6 +155,33 @@ extension RepairedServer {
             for mode in Mode.allCases {
                 for accident in ["UPDATE t SET j='[10]', f=0, v=2", "UPDATE t SET j='[10]', f=0, v=2 WHERE id=1"] {
                     try await revert(accident, mode)
+                }
+            }
+        }
+    }
+
+    /// The first rows differ from the changed ones only in a number that SQL takes for equal.
+    fileprivate func tellsEqualNumbersApart() async throws {
+        let trigger = "; CREATE TRIGGER spoil BEFORE UPDATE ON t FOR EACH ROW SET NEW.v=NEW.v+0"
+        for (type, first, second) in [("JSON", "'[1.0]'", "'[1]'"), ("DOUBLE", "-0e0", "0"), ("FLOAT", "0", "-0e0")] {
+            for extra in ["", trigger] {
+                try await begin(
+                    with: """
+                        \(Self.numbers(bits: 3)); CREATE TABLE t (x \(type), v INT); INSERT INTO t SELECT \(first), 0 FROM n;
+                        INSERT INTO t SELECT \(second), i FROM n\(extra)
+                        """)
+                for accident in ["UPDATE t SET v=0 WHERE v=1", "UPDATE t SET v=0", "INSERT INTO t SELECT \(second), 0 FROM n"] {
+                    try await revert(accident, .repair)
+                }
+            }
+            for key in ["", "PRIMARY KEY"] {
+                try await begin(with: "CREATE TABLE t (id INT \(key), x \(type))")
+                let accident = try await commit("INSERT INTO t VALUES (1, \(first))")
+                for (value, code): (String, Int32) in [(first, 0), (second, 5)] {
+                    try await run("SET sql_log_bin=0; DELETE FROM t; INSERT INTO t VALUES (1, \(value))")
+                    let result = try await Command.run(
+                        Repository.program("flashback"), ["--verify", url, "--gtid", accident, url], environment: Self.environment)
+                    #expect(result.status == .code(code), "\(type) \(key): \(result.text)\(result.errors)")
                 }
             }
         }
