@@ -48,9 +48,8 @@ extension Planner {
             guard !transaction.isKept || !undone.isEmpty else { return }
             largest = max(largest, Int(header.eventLength))
             if selectsThreads { try takeThread(header, cursor.event, checksum) }
-            guard header.type == .tableMap || header.type == .xid || header.rowsType != nil || findsScripts && header.type == .query else {
-                continue
-            }
+            let showsSession = findsScripts && (header.type == .query || header.type == .mariaDBGTID)
+            guard header.type == .tableMap || header.type == .xid || header.rowsType != nil || showsSession else { continue }
             let endsStatement = header.endsStatement(cursor.event, layout, checksum)
             try check(header, cursor.event, at: start + UInt64(cursor.start), layout, checksum, endsStatement: endsStatement, input)
         }
@@ -116,6 +115,8 @@ extension Planner {
         case .query:
             let isFollowed = try follow(QueryEvent(decoding: original, checksum: checksum), at: offset)
             try takeStatement(QueryEvent(decoding: head, checksum: checksum), isFollowed: isFollowed, at: offset, input)
+        case .mariaDBGTID where findsScripts:
+            transaction.isReplayed = try !MariaDBGTIDEvent(decoding: head, checksum: checksum).flags.contains(.allowParallel)
         case .xaPrepare:
             if !transaction.isDecidedXA { block(at: offset, input, "an XA PREPARE without its XA START") }
         case .incident: block(at: offset, input, "an INCIDENT event: changes are missing from the binlog here")

@@ -32,6 +32,8 @@ struct Transaction {
     var isMissed = false
     /// With a target: whether its session had the `sql_mode` of rollback SQL.
     var hasScriptMode: Bool = false
+    /// With a target: whether its session had MariaDB's `skip_parallel_replication`, as the SQL of `binlog-inspect` has.
+    var isReplayed: Bool = false
     /// Whether it is selected, and the filters leave out some of its row events.
     var hasKeptRows: Bool = false
     /// Whether it has changed the tables of ``RunProgress``.

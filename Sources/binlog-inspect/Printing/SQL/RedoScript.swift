@@ -19,6 +19,9 @@ enum RedoScript {
     /// NO_DIR_IN_CREATE has no effect on rows. Without it, `flashback --repair` would take the replayed changes for those of rollback SQL.
     private static let rowMode: String = "\(RowSession.sqlMode),NO_DIR_IN_CREATE"
 
+    /// One more assignment for MariaDB, which logs no `sql_mode` with rows. It marks the replayed changes by a flag in their GTID events.
+    private static func skipParallel(_ assignment: (String) -> String) -> String { "/*M!100103 ,\(assignment("skip_parallel_replication"))*/" }
+
     /// The session state in which rows are changed.
     static let rowState = state(sqlMode: rowMode, checksConstraints: false)
 
@@ -57,9 +60,9 @@ enum RedoScript {
         # SQL by binlog-inspect \(kingbusVersion), for the mysql or mariadb client.
         # Generated columns are omitted if --schema describes them; otherwise MySQL rejects their values (error 3105).
         # Without --schema or --writer-time-zone, indexes and columns that use a TIMESTAMP are computed in UTC.
-        \(saved.saving)\(RowSession.checkConstraints(SavedVariables.save));
+        \(saved.saving)\(RowSession.checkConstraints(SavedVariables.save))\(skipParallel(SavedVariables.save));
         \(mysqlVariables.map { "/*!\($0) SET @kingbus_\($1)=@@SESSION.\($1) */;\n" }.joined())\
-        SET @@SESSION.sql_safe_updates=0,@@SESSION.completion_type=0;
+        SET @@SESSION.sql_safe_updates=0,@@SESSION.completion_type=0\(skipParallel { "@@SESSION.\($0)=1" });
         \(rowState)\
         SET \(TriggerPrivilege.accountAssignment);
 
@@ -76,7 +79,7 @@ enum RedoScript {
     static let epilogue = """
         SET TIMESTAMP=DEFAULT;
         \(restoringMySQLVariables)\
-        \(saved.restoring)\(RowSession.checkConstraints(SavedVariables.restore));
+        \(saved.restoring)\(RowSession.checkConstraints(SavedVariables.restore))\(skipParallel(SavedVariables.restore));
 
         """
 }

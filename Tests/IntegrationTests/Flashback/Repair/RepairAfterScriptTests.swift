@@ -63,7 +63,15 @@ extension RepairedServer {
             try await expect("SELECT v FROM k ORDER BY v", ["1", "2"])
         }
 
-        // A write of the application is replayed with the SQL of binlog-inspect.
+        // A second script takes the first one back.
+        try await begin(with: Self.items(1))
+        let accident = try await commit("UPDATE t SET price=0")
+        try await rollBack(try await gtids { try await rollBack(accident, source) }, source)
+        try await undo(accident, expecting: 5)
+    }
+
+    /// A write of the application is replayed with the SQL of binlog-inspect.
+    func trustsNoReplay(_ source: Source) async throws {
         try await begin(with: Self.items(1))
         let sale = try await commit("UPDATE t SET stock=4")
         let replay = try await Command.succeed(
@@ -72,12 +80,6 @@ extension RepairedServer {
         let folder = try TemporaryFolder("replay")
         try await source(folder.write(replay.text, to: "replay.sql"))
         #expect(try await !undo(returned).text.contains("Undone by rollback SQL"))
-
-        // A second script takes the first one back.
-        try await begin(with: Self.items(1))
-        let accident = try await commit("UPDATE t SET price=0")
-        try await rollBack(try await gtids { try await rollBack(accident, source) }, source)
-        try await undo(accident, expecting: 5)
     }
 
     func keepsSumOfLargeStatement() async throws {

@@ -25,6 +25,7 @@ extension IntegrationTests {
                 "a sum of a large statement": server.keepsSumOfLargeStatement,
                 "after rollback SQL": { try await server.continuesAfterScript { try await mysql.query(contentsOf: $0) } },
                 "other reversals": { try await server.trustsOnlyScripts { try await mysql.query(contentsOf: $0) } },
+                "a replay": { try await server.trustsNoReplay { try await mysql.query(contentsOf: $0) } },
             ])
         }
 
@@ -37,6 +38,9 @@ extension IntegrationTests {
                 "later statements": server.refusesLaterStatements,
                 "after rollback SQL": {
                     try await server.continuesAfterScript { try await mariaDB.query(try String(contentsOfFile: $0, encoding: .utf8)) }
+                },
+                "a replay": {
+                    try await server.trustsNoReplay { try await mariaDB.query(try String(contentsOfFile: $0, encoding: .utf8)) }
                 },
             ])
         }
