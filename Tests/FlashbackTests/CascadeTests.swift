@@ -21,6 +21,8 @@ import Testing
         var rowFlags: RowsEvent.Flags = []
         var version = "8.4.9"
         var hasLaterRows = false
+        /// Whether `binlog_row_metadata` is FULL.
+        var hasMetadata = true
 
         var script: BinlogScript {
             var script = BinlogScript(serverVersion: version)
@@ -37,7 +39,7 @@ import Testing
             let names: [UInt8] = [4] + Array("shop".utf8) + [0, 1] + Array("a".utf8) + [0]
             let columns: [UInt8] = [2, 1, 1, 0, 0, 1, 1, 0, 4, 5, 2] + Array("id".utf8) + [1] + Array("v".utf8) + [8, 1, 0]
             let head: [UInt8] = [1, 0, 0, 0, 0, 0, referenced == .yes ? 3 : 1, 0]
-            script.add(.tableMap, head + names + columns)
+            script.add(.tableMap, head + names + (hasMetadata ? columns : Array(columns.prefix(8))))
             script.rows(type, 1, columnCount: 2, flags: rowFlags.rawValue, images)
             script.commit()
             run(after)
@@ -104,6 +106,18 @@ import Testing
         #expect(try mariaDB.outcome(.binlog) == .undecidable && mariaDB.outcome(.binlog, schema: [Self.parent]) == .reversible)
         #expect(
             try Incident(referenced: .no, after: [Self.cascading], type: .writeRows, hasLaterRows: true).outcome(.binlog) == .irreversible)
+    }
+
+    @Test("if the binlog does not show the key, binlog output needs a schema for each UPDATE of a table that may be referenced")
+    func unknownKey() throws {
+        for referenced in [Referenced.no, .unknown, .yes] {
+            var incident = Incident(referenced: referenced, type: .updateRows, images: [[1, 2], [3, 2]], hasMetadata: false)
+            #expect(try incident.outcome(.binlog) == (referenced == .no ? .reversible : .undecidable))
+            #expect(try incident.outcome(.binlog, schema: [Self.parent, Self.restricting]) == .reversible)
+            #expect(try incident.examine(.binlog) { $0.ignoresCascades = true }.verdict.outcome == .reversible)
+            incident.before = [Self.parent, Self.restricting]
+            #expect(try incident.outcome(.binlog) == .reversible)
+        }
     }
 
     @Test(

@@ -52,6 +52,11 @@ private struct CascadeOutput: ReversedOutput, ~Copyable {
         if !map.hasReferencedFlag, references.firstOrders[changes] == nil { changes.referenced = .no }
         let doubts = judge.doubts(about: changes, during: order...order, isMariaDB: isMariaDB).map { doubt in
             guard !doubt.isOfOtherColumns else { return (obstacle: doubt.obstacle, columns: referableColumns(of: map)) }
+            if kind == .update, doubt.columns.isEmpty, map.primaryKey.isEmpty, judge.options.isBlind {
+                var obstacle = doubt.obstacle
+                obstacle.reason = "no primary key is known, so each changed column counts as a key: \(obstacle.reason)"
+                return (obstacle: obstacle, columns: referableColumns(of: map))
+            }
             let named = doubt.columns.compactMap { name in map.columns.firstIndex { $0.name?.lowercased() == name.lowercased() } }
             // Without its name, any column may be the referenced one.
             let columns = named.count < doubt.columns.count ? Array(map.columns.indices) : named
@@ -65,8 +70,9 @@ private struct CascadeOutput: ReversedOutput, ~Copyable {
     private func referableColumns(of map: TableMapEvent) -> [Int] {
         map.columns.indices.filter { index in
             let column = map.columns[index]
+            let knowsIndexes = judge.options.schema != nil && column.name != nil
             return !map.primaryKey.contains { $0.column == index }
-                && (judge.options.schema == nil ? ![.blob, .json, .geometry].contains(column.type) : column.use.contains(.indexed))
+                && (knowsIndexes ? column.use.contains(.indexed) : ![.blob, .json, .geometry].contains(column.type))
         }
     }
 
@@ -110,7 +116,7 @@ extension UndoEngine {
         let suspects = (plan.references.firstOrders.map { ($0.key, $0.value) } + inserts).filter { changes, order in
             !judge.doubts(about: changes, during: order...UInt64.max, isMariaDB: isMariaDB).isEmpty
         }
-        for warning in warningsOfCascades(plan, undone, judge, isMariaDB: isMariaDB) { verdict.warn(warning) }
+        for warning in warningsOfCascades(plan, judge, isMariaDB: isMariaDB) { verdict.warn(warning) }
         guard !suspects.isEmpty else { return }
         // The walk goes backwards, so the first event of each obstacle remains.
         var places: [Obstacle: EventPlace] = [:]
@@ -127,16 +133,15 @@ extension UndoEngine {
         }
     }
 
-    /// What remains unknown about `--plain` and binlog output. A refusal would stop each undo in such a table.
-    private func warningsOfCascades(_ plan: Plan, _ undone: UndoneTables, _ judge: CascadeDoubts, isMariaDB: Bool) -> [String] {
-        guard isBlind, schema?.knowsForeignKeys != true else { return [] }
+    /// What remains unknown about `--plain`. A refusal would stop each undo in such a table.
+    private func warningsOfCascades(_ plan: Plan, _ judge: CascadeDoubts, isMariaDB: Bool) -> [String] {
+        guard isBlind, isPlain, schema?.knowsForeignKeys != true else { return [] }
         let isOpen = plan.references.firstOrders.contains { changes, order in
             guard changes.kind != .insert || plan.keepsLaterRows, !judge.log.knowsKeys(to: changes.table, during: order...order) else {
                 return false
             }
-            // On MariaDB, the planner has judged the tables to which a DELETE may have cascaded, and for binlog output an UPDATE.
-            if isMariaDB { return isPlain && changes.kind != .delete }
-            return isPlain && schema?.isLive == false || changes.kind == .update && undone.hasKeylessTable
+            // On MariaDB, the planner has judged the tables to which a DELETE may have cascaded.
+            return isMariaDB ? changes.kind != .delete : schema?.isLive == false
         }
         guard isOpen else { return [] }
         return ["foreign key cascades are not undone: it is unknown whether such foreign keys exist (\(Cascades.advice(schema)))"]
