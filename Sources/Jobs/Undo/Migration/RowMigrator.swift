@@ -253,6 +253,30 @@ final class RowMigrator {
     }
 }
 
+extension TableMigration {
+    /// An INSERT without a checksum, of one row that has only the known values of added columns; nil if there are none.
+    func addedValues() throws(CodecError) -> (bytes: [UInt8], event: RowsEvent, plan: RowPlan)? {
+        var (image, columns) = (Image(), [UInt8](repeating: 0, count: (sources.count + 7) / 8))
+        for case (let index, .added(.value(let value))) in sources.enumerated() {
+            image.append(value, kinds[index])
+            columns[index / 8] |= 1 << (index % 8)
+        }
+        guard image.count > 0 else { return nil }
+        var head: [UInt8] = []
+        head.append(littleEndian: map.tableID, count: 6)
+        head.append(littleEndian: RowsEvent.Flags.statementEnd.rawValue)
+        head.append(lengthEncoded: UInt64(sources.count))
+        var body = ByteSink(capacity: 64)
+        body.append(contentsOf: head + columns)
+        image.write(to: &body)
+        var bytes: [UInt8] = []
+        EventHeader(type: .writeRowsV1, serverID: 0, eventLength: UInt32(EventHeader.byteCount + body.count)).encode(into: &bytes)
+        bytes += body.bytes.array
+        let event = try RowsEvent(decoding: bytes.span.bytes, checksum: .none)
+        return (bytes, event, try plan(for: event, columns: columns))
+    }
+}
+
 /// The values of a row before or after its change, as a row event has them.
 private struct Image {
     private var nulls: [UInt8] = []

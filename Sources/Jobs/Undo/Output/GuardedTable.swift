@@ -34,8 +34,9 @@ final class GuardedTable {
     var hasDelicateColumns: Bool { !delicateColumns.isEmpty }
     /// The columns that the script's UPDATEs may have to set; nil if that is not known.
     private let changedColumns: Set<String>?
-    /// See ``conditionsOnAddedColumns(of:_:)``.
-    private let addedConditions: [UInt8]
+    private let migration: TableMigration?
+    /// See ``conditionsOnAddedColumns(_:)``.
+    @exclusivity(unchecked) private var addedConditions: [UInt8] = []
     /// For a column that may have ON UPDATE CURRENT_TIMESTAMP: the variable that is true if it has. It is empty for other columns.
     @exclusivity(unchecked) private var stampVariables: [[UInt8]] = []
     /// Whether the properties for undoing an INSERT and an UPDATE were made. All events of a plan have the same columns.
@@ -55,7 +56,7 @@ final class GuardedTable {
         self.table = table
         rule = guards.foreignKeys.rules[name] ?? ForeignKeyGuards.Rule()
         changedColumns = guards.survey.tables[name]?.changedColumns
-        addedConditions = migration.map { Self.conditionsOnAddedColumns(of: table, $0) } ?? []
+        self.migration = migration
         hasKeyUpdates = rule.keyUpdates != nil
         childCheck = rule.childCheck.map { Array($0.utf8) }
         (keyComparisons, checksumLabels, delicateColumns) = (columns.comparisons, columns.checksumLabels, columns.delicateColumns)
@@ -64,24 +65,35 @@ final class GuardedTable {
     deinit { assignments.deallocate() }
 
     /// The conditions that columns which were added after an INSERT still have their first values. Each has ` AND ` before it.
-    private static func conditionsOnAddedColumns(of table: UndoTable, _ migration: TableMigration) -> [UInt8] {
-        var conditions: [UInt8] = []
+    ///
+    /// It prepares ``table`` for another event.
+    private func conditionsOnAddedColumns(_ migration: TableMigration) throws(CodecError) -> [UInt8] {
+        var conditions = ByteSink(capacity: 256)
         for (column, source) in migration.sources.enumerated() where table.isNamed[column] {
             let name = String(decoding: table.names[column], as: UTF8.self)
             switch source {
-            case .added(.null): conditions += " AND \(name) IS NULL".utf8
-            case .added(.byDefault): conditions += " AND \(name)<=>DEFAULT(\(name))".utf8
+            case .added(.null): conditions.append(utf8: " AND \(name) IS NULL")
+            case .added(.byDefault): conditions.append(utf8: " AND \(name)<=>DEFAULT(\(name))")
+            case .added(.expression(let text)): conditions.append(utf8: " AND \(name)<=>\(text)")
             default: break
             }
         }
-        return conditions
+        if let (bytes, event, plan) = try migration.addedValues() {
+            table.prepare(for: event)
+            var writer = ValueWriter()
+            var row = try RowReader(bytes.span.bytes, event: event, plan: plan)
+            while try row.next() {
+                for index in 0..<row.afterCount { compare(row.after(index), of: row, mayBeStamp: false, &writer, into: &conditions) }
+            }
+        }
+        return conditions.bytes.array
     }
 
     /// Prepares it and its ``table`` for the rows of an event.
     @inline(__always)
-    func prepare(for event: RowsEvent) {
+    func prepare(for event: RowsEvent) throws(CodecError) {
         table.prepare(for: event)
-        if event.action == .insert, !isPrepared.forInserts { prepareForInserts() }
+        if event.action == .insert, !isPrepared.forInserts { try prepareForInserts(like: event) }
         if event.action.kind == .update, !isPrepared.forUpdates { prepareForUpdates() }
     }
 
@@ -93,8 +105,12 @@ final class GuardedTable {
         integerKey = hasIntegerKey && key.count == 1 && table.afterIndices[key[0]] >= 0 ? (key[0], table.afterIndices[key[0]]) : nil
     }
 
-    private func prepareForInserts() {
+    private func prepareForInserts(like event: RowsEvent) throws(CodecError) {
         isPrepared.forInserts = true
+        if let migration {
+            addedConditions = try conditionsOnAddedColumns(migration)
+            table.prepare(for: event)
+        }
         findKey()
         hasPlainImage =
             deletesSeveralRows && addedConditions.isEmpty
@@ -373,9 +389,9 @@ struct GuardedTables {
     mutating func removeAll() { known.removeAll() }
 
     /// The table of an event, prepared for its rows.
-    mutating func table(_ plan: (event: RowsEvent, plan: RowPlan)) -> GuardedTable {
+    mutating func table(_ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) -> GuardedTable {
         let table = known.value(for: plan.plan) { GuardedTable(maker.table(plan.plan.table, for: plan.event), guards, migration) }
-        table.prepare(for: plan.event)
+        try table.prepare(for: plan.event)
         return table
     }
 }

@@ -160,7 +160,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
         session.begin(in: &sink)
-        let guarded = guarded?.table(plan)
+        let guarded = try guarded?.table(plan)
         let table = guarded?.table ?? tables.table(plan)
         var checks = guarded?.foreignKeyChecks(for: plan.event) ?? (foreignKeys.areMade(for: plan.event) ? .on : .off)
         var childCheck = plan.event.action == .insert ? guarded?.childCheck : nil
