@@ -232,6 +232,7 @@ private struct ScriptBench {
         try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY id BIGINT, MODIFY s TEXT, MODIFY e ENUM('c','b')")
         try await undo(table, "DELETE FROM t", later: "ALTER TABLE t ENGINE=MyISAM", stop: "cannot roll back")
         try await undo(Self.items, "UPDATE t SET price=0", later: "ALTER TABLE t DROP stock", rows: "1 10;2 20")
+        if !server.tested.isMySQL { try await checksColumnsOutsideOfStrictMode() }
         guard server.tested.isMySQL8 else { return }
         try await undo(
             "CREATE TABLE t (id INT PRIMARY KEY, s TEXT, g INT AS (id+1)); INSERT INTO t (id, s) VALUES (1, 'long')", "DELETE FROM t",
@@ -239,6 +240,18 @@ private struct ScriptBench {
         let generated = "CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT, g INT AS (a+1)); INSERT INTO t (id, a, b) VALUES (1, 1, 1)"
         try await undo(generated, "UPDATE t SET b=2")
         try await undo(generated, "UPDATE t SET a=2; UPDATE t SET b=2", stop: "Nothing was changed. This table has generated columns")
+    }
+
+    /// MariaDB takes a value for a generated column only outside of strict mode.
+    private func checksColumnsOutsideOfStrictMode() async throws {
+        let table =
+            "CREATE TABLE t (id INT PRIMARY KEY, s TEXT, e ENUM('a','b''é'), n INT, m INT, g INT AS (id+1)); "
+            + "INSERT INTO t (id, s, e, n) VALUES (1, REPEAT('ж', 300), 2, -1)"
+        try await undo(table, "DELETE FROM t")
+        try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY s LONGTEXT, MODIFY e ENUM('c','a','b''é'), MODIFY n BIGINT")
+        for change in ["s TINYTEXT", "s TEXT CHARSET latin1", "e ENUM('a')", "n INT UNSIGNED", "m INT NOT NULL"] {
+            try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY \(change)", stop: "This table was altered")
+        }
     }
 
     func checksValues() async throws {

@@ -9,8 +9,13 @@ struct ColumnGuard {
     /// The results of ``comparison(for:)``. A site with a database for each customer has thousands of equal tables.
     private var known: [ScriptSurvey.Table: String] = [:]
 
+    private let mayBeLenient: Bool
+
+    /// - Parameter mayBeLenient: Whether the script may run outside of strict mode, where a server cuts or replaces a value that does not fit.
+    init(mayBeLenient: Bool) { self.mayBeLenient = mayBeLenient }
+
     mutating func make(for table: TableName, _ survey: ScriptSurvey.Table) -> ScriptGuards.Guard {
-        let comparison = known[survey] ?? Self.comparison(for: survey)
+        let comparison = known[survey] ?? self.comparison(for: survey)
         if known.count < Self.maxKnown { known[survey] = comparison }
         return ScriptGuards.Guard(
             if: "(SELECT COUNT(*) FROM information_schema.COLUMNS WHERE \(ScriptGuards.condition(table))\(comparison)",
@@ -18,10 +23,13 @@ struct ColumnGuard {
     }
 
     /// The end of the query for the columns that fit, and the test of their number.
-    private static func comparison(for survey: ScriptSurvey.Table) -> String {
+    private func comparison(for survey: ScriptSurvey.Table) -> String {
         var demands: [String: Set<String>] = [:]
         for column in survey.columns where !column.isGenerated && survey.names(column) {
-            if let name = column.name { demands[name, default: []].formUnion(conditions(for: column)) }
+            guard let name = column.name else { continue }
+            demands[name, default: []].formUnion(Self.conditions(for: column))
+            guard mayBeLenient, survey.assigns(column), case let more = Self.lenientConditions(for: column), !more.isEmpty else { continue }
+            demands[name]?.insert("(\(ScriptGuards.strictMode) LIKE '%STRICT%' OR \(more.joined(separator: " AND ")))")
         }
         // The binlog does not show whether a column was FLOAT(M,D) already.
         for (name, decimals) in survey.decimals { demands[name]?.insert("(NUMERIC_SCALE<\(decimals)) IS NOT TRUE") }
@@ -63,6 +71,29 @@ struct ColumnGuard {
         case .string: return ["DATA_TYPE REGEXP 'char|text|binary|uuid|inet'"] + length(of: column)
         default: return []
         }
+    }
+
+    /// Conditions for which strict mode otherwise checks each value.
+    private static func lenientConditions(for column: TableMapEvent.Column) -> [String] {
+        var conditions = column.isNullable ? ["IS_NULLABLE='YES'"] : []
+        switch column.type {
+        case .tiny, .short, .int24, .long, .longLong, .newDecimal, .float, .double:
+            if let isUnsigned = column.isUnsigned { conditions.append("COLUMN_TYPE \(isUnsigned ? "" : "NOT ")LIKE '%unsigned%'") }
+        case .tinyBlob, .blob, .mediumBlob, .longBlob, .blobCompressed:
+            conditions.append("CHARACTER_OCTET_LENGTH>=POW(256,\(column.metadata))-1")
+        case .enumeration, .set:
+            conditions += column.labelTexts.map { label in
+                let shown = label.replacing("\\", with: "\\\\").replacing("'", with: "''")
+                return "LOCATE(\(ScriptGuards.literal("'\(shown)'")),COLUMN_TYPE)"
+            }
+        default: break
+        }
+        if column.charset != .unknown, column.charset != .binary {
+            // Older servers call utf8mb3 utf8.
+            let names: Set<String> = [column.charset.name, column.charset == .utf8mb3 ? "utf8" : "utf8mb4", "utf8mb4"]
+            conditions.append("(CHARACTER_SET_NAME IN (\(ScriptGuards.list(names)))) IS NOT FALSE")
+        }
+        return conditions
     }
 
     private static func length(of column: TableMapEvent.Column) -> [String] {

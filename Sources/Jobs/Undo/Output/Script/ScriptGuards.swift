@@ -29,6 +29,8 @@ struct ScriptGuards: Sendable {
     private let firesTriggers: Bool
     /// Whether neither a schema nor the user has decided in which time zone rows are written.
     private let lacksZone: Bool
+    /// Whether the binlog is MariaDB's; see ``mode``.
+    private let mayBeLenient: Bool
 
     init(_ survey: ScriptSurvey, _ plan: Plan, _ options: UndoEngine) {
         self.survey = survey
@@ -36,6 +38,7 @@ struct ScriptGuards: Sendable {
         foreignKeys = ForeignKeyGuards(tables, survey, plan, options)
         firesTriggers = options.firesTriggers
         lacksZone = options.schema == nil && options.writerZone == nil
+        mayBeLenient = plan.units.contains(where: \.format.isMariaDB)
     }
 
     /// A string that means the same in every `sql_mode`.
@@ -86,7 +89,7 @@ struct ScriptGuards: Sendable {
             count += 1
         }
         try check([Self.binlogFormat])
-        var columnGuard = ColumnGuard()
+        var columnGuard = ColumnGuard(mayBeLenient: mayBeLenient)
         for (name, table) in tables { try check([columnGuard.make(for: name, table)] + guards(for: name, table)) }
         try check(foreignKeys.guards)
         try append(
@@ -104,8 +107,9 @@ struct ScriptGuards: Sendable {
         if: "@@GLOBAL.log_bin AND @@SESSION.sql_log_bin AND @@SESSION.binlog_format='STATEMENT'",
         "Replicas need row events for this script: set binlog_format=ROW in this session")
 
-    /// MariaDB ignores a value for a generated column, but only outside of strict mode.
+    /// MariaDB ignores a value for a generated column, but only outside of strict mode. ``ColumnGuard`` then checks more.
     private var mode: String {
+        guard mayBeLenient else { return "\(Self.strictMode)='\(RowSession.sqlMode),STRICT_ALL_TABLES'" }
         let generated = tables.compactMap { generatedColumns(of: $0.name, $0.table) }.map { "\n  OR EXISTS(SELECT 1 FROM \($0))" }
         return "\(Self.strictMode)=CONCAT('\(RowSession.sqlMode)',IF(VERSION() LIKE '%MariaDB%' AND (0\(generated.joined())),"
             + "'',',STRICT_ALL_TABLES'))"
@@ -153,7 +157,7 @@ struct ScriptGuards: Sendable {
         if let rows = generatedColumns(of: name, table) {
             guards.append(
                 Guard(
-                    if: "VERSION() NOT LIKE '%MariaDB%' AND EXISTS(SELECT 1 FROM \(rows))",
+                    if: "\(Self.strictMode) LIKE '%STRICT%' AND EXISTS(SELECT 1 FROM \(rows))",
                     "This table has generated columns. Use flashback --repair, or add --schema: \(name.quoted)"))
         }
         if lacksZone, let zone = Self.zone(of: name, table.columns) { guards.append(zone) }
