@@ -18,6 +18,7 @@ extension IntegrationTests {
             try await bench.runsOnce()
             try await bench.checksTriggers()
             try await bench.checksForeignKeys()
+            try await bench.findsLaterChildrenOfLoad()
             try await bench.survivesClients()
         }
 
@@ -384,6 +385,30 @@ private struct ScriptBench {
         try await undo(
             family, newKey, later: "INSERT INTO c VALUES (9, 5)", stop: areLogged ? "has child rows" : nil,
             rows: areLogged ? nil : "1 1;2 2;7 1;9 1")
+    }
+
+    /// As in a dump, the children are inserted before their parents.
+    func findsLaterChildrenOfLoad() async throws {
+        func tables(_ type: String, _ key: String) -> String {
+            "CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1); "
+                + "CREATE TABLE c (id \(type), p INT, \(key) FOREIGN KEY (p) REFERENCES t (id))"
+        }
+        let load =
+            "SET foreign_key_checks=0; INSERT INTO c VALUES \((1...70).map { "(\($0 * 2), 2)" }.joined(separator: ", ")); "
+            + "INSERT INTO t VALUES (2)"
+        let (keyed, stop) = (tables("INT", "PRIMARY KEY (id),"), "has child rows")
+        for empty in [keyed, tables("INT", "PRIMARY KEY (id, p),"), tables("VARCHAR(9)", "PRIMARY KEY (id),"), tables("INT", "")] {
+            try await undo(empty, load)
+            for id in [3, 500] { try await undo(empty, load, later: "INSERT INTO c VALUES (\(id), 2)", stop: stop) }
+        }
+        // Rows of other parents are no reason to stop.
+        try await undo(keyed, load, later: "INSERT INTO c VALUES (500, 1)", rows: "1;500 1")
+        let few = "SET foreign_key_checks=0; INSERT INTO c VALUES (-1, 2), (9, 2); INSERT INTO t VALUES (2)"
+        try await undo("\(keyed); INSERT INTO c VALUES (3, 1)", few)
+        try await undo(keyed, few, later: "INSERT INTO c VALUES (3, 2)", stop: stop)
+        try await undo(keyed, few, later: "INSERT INTO c VALUES (3, 2)", options: ["--ignore-cascades"], rows: "1;3 2")
+        // A second load has replaced the rows of the first one.
+        try await undo("\(keyed); \(load)", "SET foreign_key_checks=0; DELETE FROM c; DELETE FROM t WHERE id=2; \(load)")
     }
 
     func survivesClients() async throws {

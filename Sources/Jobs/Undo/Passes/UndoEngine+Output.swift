@@ -33,6 +33,7 @@ extension UndoEngine {
             }
         }
         survey.restoredRows = try RestoredRows.find(in: plan, survey, self)
+        survey.ownRows = try OwnRows.find(in: plan, survey, self)
         plan.survey = survey
     }
 }

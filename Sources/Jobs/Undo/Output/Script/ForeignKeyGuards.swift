@@ -30,11 +30,17 @@ struct ForeignKeyGuards: Sendable {
 
     private(set) var rules: [TableName: Rule] = [:]
     private(set) var guards: [ScriptGuards.Guard] = []
-    /// Assignments to user variables.
+    /// What a SELECT assigns to ``ownRows``, one after the other.
+    private(set) var ownRowEntries: [String] = []
+    /// Assignments to user variables. They follow the ``ownRowEntries``.
     private(set) var assignments: [String] = []
 
     /// Stands for the condition on the parent rows in ``Rule/childCheck``. No name has this character.
     static let placeholder: StaticString = "_utf8mb4 x'00'"
+
+    /// The variable with the conditions of ``OwnRows``: `;TABLE=CONDITION` for each table, with both in hexadecimal digits. Listing them in
+    /// the query of each parent table would make the script grow with the square of its tables.
+    static let ownRows: String = "@kingbus_own"
 
     private static let constraints = "information_schema.REFERENTIAL_CONSTRAINTS"
     private static let childName = "CONSTRAINT_SCHEMA,'.',TABLE_NAME"
@@ -44,7 +50,10 @@ struct ForeignKeyGuards: Sendable {
         // Rows that were written without checks may have had no parents when they were changed, and may be older than their parents. But
         // if the inputs show later changes, the server's rows need the checks.
         let unchecked = tables.filter { !$0.table.uncheckedKinds.isEmpty }.map(\.name)
-        let ignoredChildren = plan.keepsLaterRows && !options.ignoresCascades ? [] : unchecked
+        ownRowEntries = unchecked.compactMap { name in
+            if options.ignoresCascades { return Self.entry(of: name, "1", maxCount: nil) }
+            return survey.ownRows[name].map { Self.entry(of: name, $0.condition, maxCount: $0.maxCount) }
+        }
         let updated = tables.filter { $0.table.kinds.contains(.update) }.map(\.name)
         let isSchemaComplete = options.schema?.knowsForeignKeys == true
         var (cascading, unreferenced): ([TableName], [TableName]) = ([], [])
@@ -66,7 +75,7 @@ struct ForeignKeyGuards: Sendable {
                 if mayBeReferenced(at: .insert) || hasKeyInSchema || table.uncheckedKinds.contains(.insert) {
                     // With checks, the server would refuse to delete a row that refers to itself.
                     (rule.ofInserts, rule.childCheck) = (.off, ScriptVariable.childCheck(of: name))
-                    assignments.append(Self.childCheck(of: name, ignoring: ignoredChildren))
+                    assignments.append(Self.childCheck(of: name))
                 } else {
                     rule.ofInserts = .on
                     unreferenced.append(name)
@@ -184,19 +193,27 @@ struct ForeignKeyGuards: Sendable {
             """
     }
 
-    /// The query locks the parent rows, so that they get no children afterwards. A child in the same table does not count if it is among
-    /// the rows that are deleted.
-    private static func childCheck(of parent: TableName, ignoring ignored: [TableName]) -> String {
+    /// An expression for ``ownRows`` with the entry of one more table. See ``OwnRows/maxCount``.
+    private static func entry(of table: TableName, _ condition: String, maxCount: Int?) -> String {
+        let (name, text) = (ScriptGuards.literal("\(table.database).\(table.table)"), ScriptGuards.literal(condition))
+        let added = "CONCAT(\(ownRows),';',HEX(\(name)),'=',HEX(\(text)))"
+        return maxCount.map { "IF((SELECT 1 FROM \(table.quoted) WHERE \(condition) LIMIT \($0),1),\(ownRows),\n  \(added))" } ?? added
+    }
+
+    /// The query locks the parent rows, so that they get no children afterwards. A child does not count if it is among the rows that are
+    /// deleted with them, or among the ``ownRows``.
+    private static func childCheck(of parent: TableName) -> String {
+        // Without an entry, the text before the first semicolon is found.
+        let entry = "SUBSTRING_INDEX(CONCAT(HEX('0'),\(ownRows)),CONCAT(';',HEX(CONCAT(TABLE_SCHEMA,'.',TABLE_NAME)),'='),-1)"
         let query = """
             'SELECT 1 FROM (SELECT ',GROUP_CONCAT(\(quoted("REFERENCED_COLUMN_NAME")),' kingbus_',ORDINAL_POSITION),
                 ' FROM ',\(ScriptGuards.literal(parent.quoted)),' WHERE ',\(placeholder),' FOR UPDATE) p JOIN ',
                 \(quoted("TABLE_SCHEMA")),'.',\(quoted("TABLE_NAME")),' c ON ',
                 GROUP_CONCAT('c.',\(quoted("COLUMN_NAME")),'=p.kingbus_',ORDINAL_POSITION SEPARATOR ' AND '),
-                IF(\(ScriptGuards.condition(parent)),CONCAT(' WHERE NOT(',\(placeholder),')'),''),' LOCK IN SHARE MODE'
+                ' WHERE NOT(',UNHEX(SUBSTRING_INDEX(\(entry),';',1)),')',
+                IF(\(ScriptGuards.condition(parent)),CONCAT(' AND NOT(',\(placeholder),')'),''),' LOCK IN SHARE MODE'
             """
-        // MySQL finds a column of this view in HAVING only inside an aggregate function.
-        let isWanted = "NOT MAX(0\(ignored.map { "\n  OR \(ScriptGuards.condition($0))" }.joined()))"
-        return composedCheck(ScriptVariable.childCheck(of: parent), of: parent, query: query, having: isWanted)
+        return composedCheck(ScriptVariable.childCheck(of: parent), of: parent, query: query, having: "1")
     }
 
     /// The query gives the child's columns the names of the parent's, so that the condition on the parent rows finds their children.
@@ -208,6 +225,7 @@ struct ForeignKeyGuards: Sendable {
                 ') AND NOT EXISTS(SELECT 1 FROM ',\(ScriptGuards.literal(parent.quoted)),' p WHERE ',
                 GROUP_CONCAT('p.',\(referenced),'=c.',\(referenced) SEPARATOR ' AND '),')'
             """
+        // MySQL finds a column of this view in HAVING only inside an aggregate function.
         let isWanted =
             "NOT \(checks) AND MAX(REFERENCED_COLUMN_NAME IN (\(ScriptGuards.list(columns))))"
         return composedCheck(ScriptVariable.orphanCheck(of: parent), of: parent, query: query, having: isWanted)

@@ -71,6 +71,11 @@ struct ScriptGuards: Sendable {
             count += assignments.count
             try append(assignments.map { "SET @kingbus_passed=@kingbus_passed+1,\($0);\n" }.joined())
         }
+        // A query inside of SET would lock all rows that it reads.
+        func select(_ value: String, into variable: String) throws(ToolError) {
+            count += 1
+            try append("SELECT @kingbus_passed+1,\(value)\n  INTO @kingbus_passed,\(variable);\n")
+        }
         func check(_ guards: [Guard]) throws(ToolError) {
             try set(guards.map { "@@SESSION.sql_safe_updates=IFNULL(CONCAT('Nothing was changed. ',\($0.sql)),'OFF')" })
         }
@@ -81,12 +86,12 @@ struct ScriptGuards: Sendable {
             SET @kingbus_passed=ROW_COUNT(),@@SESSION.group_concat_max_len=1048576;
 
             """)
-        try set([TriggerPrivilege.accountAssignment, mode] + tables.flatMap { stamps(of: $0.name, $0.table) } + foreignKeys.assignments)
-        // A query inside of SET would lock all rows that it reads.
+        try set([TriggerPrivilege.accountAssignment, mode, "\(ForeignKeyGuards.ownRows)=''"])
+        for entry in foreignKeys.ownRowEntries { try select(entry, into: ForeignKeyGuards.ownRows) }
+        try set(tables.flatMap { stamps(of: $0.name, $0.table) } + foreignKeys.assignments)
         for (name, conditions) in survey.restoredRows.sorted(by: { $0.key < $1.key }) {
             let found = conditions.map { "EXISTS(SELECT 1 FROM \(name.quoted) WHERE \($0))" }.joined(separator: "\n  AND ")
-            try append("SELECT @kingbus_passed+1,\(found)\n  INTO @kingbus_passed,\(ScriptVariable.hasRestoredRows(of: name));\n")
-            count += 1
+            try select(found, into: ScriptVariable.hasRestoredRows(of: name))
         }
         try check([Self.binlogFormat])
         var columnGuard = ColumnGuard(mayBeLenient: mayBeLenient)
