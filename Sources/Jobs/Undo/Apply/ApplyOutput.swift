@@ -120,7 +120,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
             } catch { failure = error }
         }
         line.show(
-            "\(number) of \(summary.transactionCount) transactions, \(rowCount) of \(summary.rowCount) rows", done: rowCount,
+            "transaction \(number) of \(summary.transactionCount), \(rowCount) of \(summary.rowCount) rows", done: rowCount,
             left: summary.rowCount - min(rowCount, summary.rowCount), "rows")
     }
 }
