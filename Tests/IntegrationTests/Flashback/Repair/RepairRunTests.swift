@@ -14,6 +14,7 @@ extension IntegrationTests.FlashbackAfterWrites {
             "a run of release 0.5.0": server.continuesWithoutMemory,
             "a repair is taken back": server.takesRepairBack,
             "locked rows": server.givesWayToLocks,
+            "Ctrl-C": server.resumesAfterInterruption,
         ])
     }
 
@@ -168,6 +169,33 @@ extension RepairedServer {
         let repaired = try await running
         #expect(repaired.listedIDs == [2])
         try await expect("SELECT * FROM t WHERE price<>id*10 OR stock<>5", ["1 10 4", "2 22 5", "40 400 4"])
+    }
+
+    /// The repair goes from row 40 to row 1, and gets the signal while it waits for row 20.
+    fileprivate func resumesAfterInterruption() async throws {
+        try await begin(with: "SET GLOBAL innodb_lock_wait_timeout=100; \(Self.items(40))")
+        let accident = try await commit("UPDATE t SET price=0")
+        async let holder = run("BEGIN; SELECT id FROM t WHERE id=20 FOR UPDATE; DO SLEEP(110); COMMIT")
+        var session = ""
+        try await eventually("the row to be locked") {
+            session = try await run("SELECT id FROM information_schema.processlist WHERE state='User sleep'").joined()
+            return !session.isEmpty
+        }
+        let folder = try TemporaryFolder("interrupted")
+        let process = try ChildProcess(
+            Repository.program("flashback"), ["--repair", url, "--gtid", accident, "--yes", "--part-rows", "5"],
+            environment: Self.environment, standardOutput: folder.path("output"), standardError: folder.path("errors"))
+        try await eventually("the repair to wait") { try await status("Innodb_row_lock_current_waits") > 0 }
+        process.signal(SIGINT)
+        try await run("KILL QUERY \(session)")
+        _ = try await holder
+        let exit = try await process.exit(within: .seconds(60))
+        let text = folder.text("output") + folder.text("errors")
+        #expect(exit == .code(1) && text.contains("run the printed command to resume"), "\(exit): \(text)")
+        let count = try #require(Int(try await run("SELECT COUNT(*) FROM t WHERE price>0").joined()))
+        #expect((20..<40).contains(count) && text.contains("Repaired so far: \(count) rows"), "\(text)")
+        try await repair(try Self.printedOptions(in: text))
+        try await expect(Self.wrongPrices, ["40 0"])
     }
 }
 
