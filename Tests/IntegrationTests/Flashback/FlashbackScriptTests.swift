@@ -284,7 +284,9 @@ private struct ScriptBench {
             ("INT", "1"), ("VARCHAR(9)", "' '"), ("ENUM('x','y')", "'y'"), ("FLOAT", "0.5"),
             ("TIMESTAMP DEFAULT CURRENT_TIMESTAMP", "'2020-01-01'"), ("DATETIME DEFAULT CURRENT_TIMESTAMP", "'2020-01-01'"),
         ] {
-            let (table, mistake) = ("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1), (2); ALTER TABLE t ADD a \(type) NOT NULL")
+            let (table, mistake) = (
+                "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1), (2); ALTER TABLE t ADD a \(type) NOT NULL"
+            )
             try await undo(table, mistake, options: options)
             try await undo(table, mistake, later: "UPDATE t SET a=\(value) WHERE id=1", options: options, stop: "a row was changed")
         }

@@ -221,7 +221,8 @@ extension Planner {
         plan.keepsLaterRows = true
         guard !options.mode.isOnline else {
             plan.laterTables.insert(TableName(table.map))
-            let hasScriptFlag = isMariaDB && !transaction.isReplayed && flags(of: type, head, layout)?.contains(UndoScript.mariaDBRowFlag) == true
+            let hasScriptFlag =
+                isMariaDB && !transaction.isReplayed && flags(of: type, head, layout)?.contains(UndoScript.mariaDBRowFlag) == true
             if transaction.isKept, !transaction.hasProgress, transaction.hasScriptMode || hasScriptFlag {
                 plan.scriptEvents.insert(
                     contentsOf: input.place.order(at: min(transaction.begin, offset))..<input.place.order(at: offset) + 1)

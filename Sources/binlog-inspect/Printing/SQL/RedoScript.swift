@@ -20,7 +20,9 @@ enum RedoScript {
     private static let rowMode: String = "\(RowSession.sqlMode),NO_DIR_IN_CREATE"
 
     /// One more assignment for MariaDB, which logs no `sql_mode` with rows. It marks the replayed changes by a flag in their GTID events.
-    private static func skipParallel(_ assignment: (String) -> String) -> String { "/*M!100103 ,\(assignment("skip_parallel_replication"))*/" }
+    private static func skipParallel(_ assignment: (String) -> String) -> String {
+        "/*M!100103 ,\(assignment("skip_parallel_replication"))*/"
+    }
 
     /// The session state in which rows are changed.
     static let rowState = state(sqlMode: rowMode, checksConstraints: false)

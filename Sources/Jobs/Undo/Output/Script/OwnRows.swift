@@ -31,7 +31,7 @@ struct OwnRows {
     }
 
     /// Nil if ``condition`` selects no other rows. Otherwise that is true if it selects at most so many: the script deletes them all.
-    var maxCount: Int? { keyName != nil && keys != nil ? nil : removed.most }
+    var maxCount: Int? { keyName != nil && keys?.isEmpty == false ? nil : removed.most }
 
     /// - Returns: See ``ScriptSurvey/ownRows``.
     static func find(in plan: Plan, _ survey: ScriptSurvey, _ engine: UndoEngine) throws(ToolError) -> [TableName: OwnRows] {
