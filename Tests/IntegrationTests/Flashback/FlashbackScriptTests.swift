@@ -18,6 +18,7 @@ extension IntegrationTests {
             try await bench.runsOnce()
             try await bench.checksTriggers()
             try await bench.checksForeignKeys()
+            try await bench.findsLaterChildrenOfLoad()
             try await bench.survivesClients()
         }
 
@@ -112,6 +113,10 @@ private struct ScriptBench {
         if !server.tested.isMySQL57 {
             let numbers = "CREATE TABLE t (j JSON, n INT); INSERT INTO t VALUES ('1.0', 3)"
             try await undo(numbers, "INSERT INTO t VALUES ('1', 3)", rows: "1.0 3")
+        }
+        // MariaDB stores -0 as 0.
+        if server.tested.isMySQL {
+            try await undo("CREATE TABLE t (f DOUBLE, n INT); INSERT INTO t VALUES (-0e0, 3)", "INSERT INTO t VALUES (0, 3)", rows: "-0 3")
         }
         // Long values are compared by checksums. Both blobs end with their own CRC-32.
         let long = "CREATE TABLE t (id INT PRIMARY KEY, s TEXT, b BLOB)"
@@ -228,6 +233,7 @@ private struct ScriptBench {
         try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY id BIGINT, MODIFY s TEXT, MODIFY e ENUM('c','b')")
         try await undo(table, "DELETE FROM t", later: "ALTER TABLE t ENGINE=MyISAM", stop: "cannot roll back")
         try await undo(Self.items, "UPDATE t SET price=0", later: "ALTER TABLE t DROP stock", rows: "1 10;2 20")
+        if !server.tested.isMySQL { try await checksColumnsOutsideOfStrictMode() }
         guard server.tested.isMySQL8 else { return }
         try await undo(
             "CREATE TABLE t (id INT PRIMARY KEY, s TEXT, g INT AS (id+1)); INSERT INTO t (id, s) VALUES (1, 'long')", "DELETE FROM t",
@@ -235,6 +241,18 @@ private struct ScriptBench {
         let generated = "CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT, g INT AS (a+1)); INSERT INTO t (id, a, b) VALUES (1, 1, 1)"
         try await undo(generated, "UPDATE t SET b=2")
         try await undo(generated, "UPDATE t SET a=2; UPDATE t SET b=2", stop: "Nothing was changed. This table has generated columns")
+    }
+
+    /// MariaDB takes a value for a generated column only outside of strict mode.
+    private func checksColumnsOutsideOfStrictMode() async throws {
+        let table =
+            "CREATE TABLE t (id INT PRIMARY KEY, s TEXT, e ENUM('a','b''é'), n INT, m INT, g INT AS (id+1)); "
+            + "INSERT INTO t (id, s, e, n) VALUES (1, REPEAT('ж', 300), 2, -1)"
+        try await undo(table, "DELETE FROM t")
+        try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY s LONGTEXT, MODIFY e ENUM('c','a','b''é'), MODIFY n BIGINT")
+        for change in ["s TINYTEXT", "s TEXT CHARSET latin1", "e ENUM('a')", "n INT UNSIGNED", "m INT NOT NULL"] {
+            try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY \(change)", stop: "This table was altered")
+        }
     }
 
     func checksValues() async throws {
@@ -260,6 +278,17 @@ private struct ScriptBench {
         try await undo(Self.items, "\(row); \(added)", options: options, rows: "1 10 5 NULL 7;2 20 5 NULL 7")
         for column in ["a", "b"] {
             try await undo(Self.items, "\(row); \(added)", later: "UPDATE t SET \(column)=1", options: options, stop: "a row was changed")
+        }
+        // The existing rows get the first value of the type, or the time of the statement.
+        for (type, value) in [
+            ("INT", "1"), ("VARCHAR(9)", "' '"), ("ENUM('x','y')", "'y'"), ("FLOAT", "0.5"),
+            ("TIMESTAMP DEFAULT CURRENT_TIMESTAMP", "'2020-01-01'"), ("DATETIME DEFAULT CURRENT_TIMESTAMP", "'2020-01-01'"),
+        ] {
+            let (table, mistake) = (
+                "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1), (2); ALTER TABLE t ADD a \(type) NOT NULL"
+            )
+            try await undo(table, mistake, options: options)
+            try await undo(table, mistake, later: "UPDATE t SET a=\(value) WHERE id=1", options: options, stop: "a row was changed")
         }
     }
 
@@ -358,6 +387,30 @@ private struct ScriptBench {
         try await undo(
             family, newKey, later: "INSERT INTO c VALUES (9, 5)", stop: areLogged ? "has child rows" : nil,
             rows: areLogged ? nil : "1 1;2 2;7 1;9 1")
+    }
+
+    /// As in a dump, the children are inserted before their parents.
+    func findsLaterChildrenOfLoad() async throws {
+        func tables(_ type: String, _ key: String) -> String {
+            "CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1); "
+                + "CREATE TABLE c (id \(type), p INT, \(key) FOREIGN KEY (p) REFERENCES t (id))"
+        }
+        let load =
+            "SET foreign_key_checks=0; INSERT INTO c VALUES \((1...70).map { "(\($0 * 2), 2)" }.joined(separator: ", ")); "
+            + "INSERT INTO t VALUES (2)"
+        let (keyed, stop) = (tables("INT", "PRIMARY KEY (id),"), "has child rows")
+        for empty in [keyed, tables("INT", "PRIMARY KEY (id, p),"), tables("VARCHAR(9)", "PRIMARY KEY (id),"), tables("INT", "")] {
+            try await undo(empty, load)
+            for id in [3, 500] { try await undo(empty, load, later: "INSERT INTO c VALUES (\(id), 2)", stop: stop) }
+        }
+        // Rows of other parents are no reason to stop.
+        try await undo(keyed, load, later: "INSERT INTO c VALUES (500, 1)", rows: "1;500 1")
+        let few = "SET foreign_key_checks=0; INSERT INTO c VALUES (-1, 2), (9, 2); INSERT INTO t VALUES (2)"
+        try await undo("\(keyed); INSERT INTO c VALUES (3, 1)", few)
+        try await undo(keyed, few, later: "INSERT INTO c VALUES (3, 2)", stop: stop)
+        try await undo(keyed, few, later: "INSERT INTO c VALUES (3, 2)", options: ["--ignore-cascades"], rows: "1;3 2")
+        // A second load has replaced the rows of the first one.
+        try await undo("\(keyed); \(load)", "SET foreign_key_checks=0; DELETE FROM c; DELETE FROM t WHERE id=2; \(load)")
     }
 
     func survivesClients() async throws {

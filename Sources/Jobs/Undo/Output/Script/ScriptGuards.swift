@@ -29,6 +29,8 @@ struct ScriptGuards: Sendable {
     private let firesTriggers: Bool
     /// Whether neither a schema nor the user has decided in which time zone rows are written.
     private let lacksZone: Bool
+    /// Whether the binlog is MariaDB's; see ``mode``.
+    private let mayBeLenient: Bool
 
     init(_ survey: ScriptSurvey, _ plan: Plan, _ options: UndoEngine) {
         self.survey = survey
@@ -36,6 +38,7 @@ struct ScriptGuards: Sendable {
         foreignKeys = ForeignKeyGuards(tables, survey, plan, options)
         firesTriggers = options.firesTriggers
         lacksZone = options.schema == nil && options.writerZone == nil
+        mayBeLenient = plan.units.contains(where: \.format.isMariaDB)
     }
 
     /// A string that means the same in every `sql_mode`.
@@ -68,6 +71,11 @@ struct ScriptGuards: Sendable {
             count += assignments.count
             try append(assignments.map { "SET @kingbus_passed=@kingbus_passed+1,\($0);\n" }.joined())
         }
+        // A query inside of SET would lock all rows that it reads.
+        func select(_ value: String, into variable: String) throws(ToolError) {
+            count += 1
+            try append("SELECT @kingbus_passed+1,\(value)\n  INTO @kingbus_passed,\(variable);\n")
+        }
         func check(_ guards: [Guard]) throws(ToolError) {
             try set(guards.map { "@@SESSION.sql_safe_updates=IFNULL(CONCAT('Nothing was changed. ',\($0.sql)),'OFF')" })
         }
@@ -78,15 +86,15 @@ struct ScriptGuards: Sendable {
             SET @kingbus_passed=ROW_COUNT(),@@SESSION.group_concat_max_len=1048576;
 
             """)
-        try set([TriggerPrivilege.accountAssignment, mode] + tables.flatMap { stamps(of: $0.name, $0.table) } + foreignKeys.assignments)
-        // A query inside of SET would lock all rows that it reads.
+        try set([TriggerPrivilege.accountAssignment, mode, "\(ForeignKeyGuards.ownRows)=''"])
+        for entry in foreignKeys.ownRowEntries { try select(entry, into: ForeignKeyGuards.ownRows) }
+        try set(tables.flatMap { stamps(of: $0.name, $0.table) } + foreignKeys.assignments)
         for (name, conditions) in survey.restoredRows.sorted(by: { $0.key < $1.key }) {
             let found = conditions.map { "EXISTS(SELECT 1 FROM \(name.quoted) WHERE \($0))" }.joined(separator: "\n  AND ")
-            try append("SELECT @kingbus_passed+1,\(found)\n  INTO @kingbus_passed,\(ScriptVariable.hasRestoredRows(of: name));\n")
-            count += 1
+            try select(found, into: ScriptVariable.hasRestoredRows(of: name))
         }
         try check([Self.binlogFormat])
-        var columnGuard = ColumnGuard()
+        var columnGuard = ColumnGuard(mayBeLenient: mayBeLenient)
         for (name, table) in tables { try check([columnGuard.make(for: name, table)] + guards(for: name, table)) }
         try check(foreignKeys.guards)
         try append(
@@ -104,8 +112,9 @@ struct ScriptGuards: Sendable {
         if: "@@GLOBAL.log_bin AND @@SESSION.sql_log_bin AND @@SESSION.binlog_format='STATEMENT'",
         "Replicas need row events for this script: set binlog_format=ROW in this session")
 
-    /// MariaDB ignores a value for a generated column, but only outside of strict mode.
+    /// MariaDB ignores a value for a generated column, but only outside of strict mode. ``ColumnGuard`` then checks more.
     private var mode: String {
+        guard mayBeLenient else { return "\(Self.strictMode)='\(RowSession.sqlMode),STRICT_ALL_TABLES'" }
         let generated = tables.compactMap { generatedColumns(of: $0.name, $0.table) }.map { "\n  OR EXISTS(SELECT 1 FROM \($0))" }
         return "\(Self.strictMode)=CONCAT('\(RowSession.sqlMode)',IF(VERSION() LIKE '%MariaDB%' AND (0\(generated.joined())),"
             + "'',',STRICT_ALL_TABLES'))"
@@ -153,7 +162,7 @@ struct ScriptGuards: Sendable {
         if let rows = generatedColumns(of: name, table) {
             guards.append(
                 Guard(
-                    if: "VERSION() NOT LIKE '%MariaDB%' AND EXISTS(SELECT 1 FROM \(rows))",
+                    if: "\(Self.strictMode) LIKE '%STRICT%' AND EXISTS(SELECT 1 FROM \(rows))",
                     "This table has generated columns. Use flashback --repair, or add --schema: \(name.quoted)"))
         }
         if lacksZone, let zone = Self.zone(of: name, table.columns) { guards.append(zone) }
