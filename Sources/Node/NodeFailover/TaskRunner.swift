@@ -132,6 +132,7 @@ final class TaskRunner: Sendable {
             environment.upstream.checkServerInUse()
         }
         if case .refetchRelayLog = task { logger.notice("\(name) could not read its relay log and is fetching those transactions again") }
+        if case .restartApplier = task { logger.notice("\(name): restarted its applier after a deadlock or a lock wait timeout") }
         if case .receive(let address) = task { logger.notice("\(name) now replicates from the node at \(address)") }
         // `Upstream` may have refused the server because it was still a replica. Let it connect again at once.
         if [.stopReplication, .killBackupAndStopReplication, .makeWritable].contains(task) { environment.upstream.tryAgain() }

@@ -452,6 +452,8 @@ final class SimulatedServer {
             lacksPlugin = false
         // The simulated servers have no named channels.
         case .stopImports, .disableImports, .startImports: break
+        // A simulated applier waits for a lock without a time limit.
+        case .restartApplier: break
         case .restorePrimary: lacksSavedSetting = false
         case .resetChannel: hasPosition = false
         case .enableEvents: hasEnabledEvent = true

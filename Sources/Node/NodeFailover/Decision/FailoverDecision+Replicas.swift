@@ -28,6 +28,21 @@ extension FailoverDecision {
         return nil
     }
 
+    /// The task that gets a failed applier to run again; nil if it has not failed, or needs an operator.
+    func repairApplier(of server: RegisteredServer, _ facts: ObservedServer) -> Action? {
+        refetchRelayLog(at: server.name, facts) ?? restartApplier(of: server, facts)
+    }
+
+    /// The applier has lost against a lock, such as that of a mysqldump, and the server is no candidate until it runs again. The task waits
+    /// while a backup runs, or after STOP REPLICA. It leaves out servers that are kept behind on purpose: it would drop an operator's UNTIL.
+    private func restartApplier(of server: RegisteredServer, _ facts: ObservedServer) -> Action? {
+        let record = view[server.name]
+        guard let channel = facts.channel, channel.isStoppedByLock, channel.isReceiving, channel.delaySeconds == 0, server.priority > 0,
+            facts.isReadOnly, !facts.hasLock, !record.justRanOptionalTask, record.evidence.refusedRestart != facts.executed
+        else { return nil }
+        return .perform(.restartApplier(after: facts.executed), on: server.name)
+    }
+
     func hold(_ server: RegisteredServer, _ facts: ObservedServer, _ reason: String, cause: RegisteredServer.HoldCause = .other) -> Action {
         .change(.standing(.held, of: server.name, surplus: rolledBackGTIDs(at: server, facts), reason: reason, holdCause: cause))
     }

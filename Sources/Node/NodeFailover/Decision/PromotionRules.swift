@@ -114,7 +114,7 @@ struct PromotionRules: ServerRuleList {
 struct CatchUpRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("stop the chosen server's wait for ACKs", \.disableSemiSync),
-        Rule("fetch the chosen server's relay log again", \.refetchRelayLog),
+        Rule("repair the chosen server's applier", \.repairApplier),
         Rule("choose a server that catches up sooner", \.chooseFaster),
         Rule("connect the chosen server to the leader", \.connect),
         Rule("wait for the chosen server to catch up") { .wait(for: "\($0.name) to catch up") },
@@ -137,8 +137,8 @@ struct CatchUpRules: ServerRuleList {
     /// Somebody has enabled semi-sync at this replica. Its applier then waits for ACKs that nobody sends. The fence ends that wait.
     private var disableSemiSync: Action? { facts.waitsForACK ? perform(.fence) : nil }
 
-    /// A power failure has hit the primary and corrupted this replica's relay log. It is repaired now only if no alternative has caught up.
-    private var refetchRelayLog: Action? { caughtUp == nil ? decision.refetchRelayLog(at: name, facts) : nil }
+    /// A corrupt relay log or a lock has stopped this replica's applier. It is repaired now only if no alternative has caught up.
+    private var repairApplier: Action? { caughtUp == nil ? decision.repairApplier(of: server, facts) : nil }
 
     /// The chosen server has not caught up in time, and another candidate has. If its applier has stopped with an error or waits for a
     /// global read lock, even a candidate that lacks transactions is better: that one may only need another source, or START REPLICA.

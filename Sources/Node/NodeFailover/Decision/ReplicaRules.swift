@@ -41,7 +41,7 @@ struct ReplicaRules: ServerRuleList {
             $0.decision.isRestored($0.server, $0.facts) ? .change(.standing(.fenced, of: $0.name)) : nil
         },
         Rule("make a replica read-only", \.makeReadOnly),
-        Rule("fetch a replica's relay log again", \.refetchRelayLog),
+        Rule("repair a replica's applier", \.repairApplier),
         Rule("move a replica to another node") { $0.decision.moveToAnotherNode($0.server, $0.facts) },
         Rule("renew a replica's password") { $0.decision.renewLogin($0.server, $0.facts) },
         Rule("remove a replica's bypass marker") { $0.decision.removeMark(at: $0.name, $0.facts) },
@@ -90,8 +90,8 @@ struct ReplicaRules: ServerRuleList {
         !facts.isReadOnly && server.priority > 0 && !decision.isPromotedByHand(name) ? perform(.makeReadOnly) : nil
     }
 
-    /// A power failure has corrupted the relay log. A suspect replica is not repaired, because it must not apply anything.
-    private var refetchRelayLog: Action? { server.mayLackRows(facts) ? nil : decision.refetchRelayLog(at: name, facts) }
+    /// A corrupt relay log or a lock has stopped the applier. A suspect replica is not repaired, because it must not apply anything.
+    private var repairApplier: Action? { server.mayLackRows(facts) ? nil : decision.repairApplier(of: server, facts) }
 
     /// After RESET PERSIST, the replica would start writable. With semi-sync enabled, its applier would wait for ACKs that nobody sends.
     private var restore: Action? {

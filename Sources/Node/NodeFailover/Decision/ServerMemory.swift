@@ -135,6 +135,7 @@ struct ServerMemory: Sendable {
         evidence.expendable.formUnion(outcome.expendable)
         if let failure = outcome.failure {
             if case .installPlugin(let run) = task, failure.refusal != nil { evidence.runWithoutPlugin = run }
+            if case .restartApplier(let executed) = task, failure.refusal != nil { evidence.refusedRestart = executed }
             guard failure.needsOperator else { return }
             evidence.reasonToHold = failure.reason
             evidence.holdCause = failure.holdCause

@@ -44,6 +44,8 @@ package struct ServerRecord: Sendable {
         var refetchedRun: UInt64?
         /// The server's start time at the last ``ServerTask/installPlugin(inRun:)`` that it has refused.
         var runWithoutPlugin: UInt64?
+        /// The server's transactions at the last ``ServerTask/restartApplier(after:)`` that was refused.
+        var refusedRestart: GTIDSet?
         /// The transactions that ``ServerTask/findHarmless(_:)`` has searched for, and the subset that changes no data.
         var inspected: GTIDSet = GTIDSet()
         var harmless: GTIDSet = GTIDSet()

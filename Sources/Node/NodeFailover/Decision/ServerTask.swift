@@ -39,6 +39,8 @@ enum ServerTask: Hashable, Sendable {
     case renewLogin
     /// Delete a replica's corrupt relay log, so that it fetches these transactions again. The start time limits that to once per run.
     case refetchRelayLog(inRun: UInt64)
+    /// Start an applier that a lock has stopped after these transactions. They keep a replica from trying again if that is not safe.
+    case restartApplier(after: GTIDSet)
     /// Find out from the binlog whether the server has crashed since a run. `before`, its latest start time, only labels the result.
     case findCrash(after: ServerRun, before: UInt64)
     /// Reserve the GTIDs that `servers trim` has removed from the binlog, so that a write at that server cannot get one of them.
@@ -107,6 +109,7 @@ extension ServerTask {
     /// Whether the task may have no effect, so that other tasks must get their turn before it is repeated.
     var isOptional: Bool {
         if case .refetchRelayLog = self { return true }
+        if case .restartApplier = self { return true }
         if case .startImports = self { return true }
         return isRestoring || [.killLockHolders, .goOffline, .resetChannel, .removeMark, .renewLogin, .markGeneration].contains(self)
     }
@@ -128,6 +131,7 @@ extension ServerTask {
         case .receive: "receive"
         case .renewLogin: "renew login"
         case .refetchRelayLog: "refetch relay log"
+        case .restartApplier: "restart applier"
         case .findCrash: "find crash"
         case .skip: "skip"
         case .stopReplication: "end replication"
@@ -164,6 +168,7 @@ extension ServerTask {
         case .receive: "receive transactions"
         case .renewLogin: "switch to the current replication password"
         case .refetchRelayLog: "fetch its relay log again"
+        case .restartApplier: "restart its applier"
         case .findCrash: "be checked for a crash"
         case .skip: "reserve the GTIDs that were trimmed from its binlog"
         case .stopReplication, .killBackupAndStopReplication: "stop replicating"
@@ -242,6 +247,7 @@ extension ServerTask {
             if channel.hasGivenUp { try session.waitUntilConnected() }
         case .renewLogin: try session.renew(target.login)
         case .refetchRelayLog: try session.refetchRelayLog()
+        case .restartApplier: try session.restartApplier()
         case .skip(let gtids): try session.skip(gtids)
         case .stopReplication: try session.stopReplication()
         case .killBackupAndStopReplication: try session.killBackupAndStopReplication()

@@ -9,6 +9,7 @@ enum DefaultChannel {
     static let start: String = statement("START REPLICA")
     static let stopReceiver: String = statement("STOP REPLICA IO_THREAD")
     static let startReceiver: String = statement("START REPLICA IO_THREAD")
+    static let startApplier: String = statement("START REPLICA SQL_THREAD")
     static let reset: String = statement("RESET REPLICA")
 
     /// - Parameter options: such as `SOURCE_PORT = 3307`.

@@ -71,6 +71,12 @@ extension ServerOverview {
                 hint: "Kingbus makes the server fetch the relay log's transactions again, except during maintenance. "
                     + "If the error persists, fix the cause and run START REPLICA on that server.")
         }
+        if channel.isStoppedByLock {
+            return ServerAlert(
+                code: .serverReplication, predicate: "is not applying transactions: \(channel.error)\(failureSuffix(at: server))",
+                hint: Remedy(["START REPLICA"]).hint(at: name)
+                    + " If the applier was changing a non-transactional table, compare that table with the primary's afterwards.")
+        }
         guard channel.isConnected, channel.isApplying else {
             let hint =
                 if !channel.applierError.isEmpty {
@@ -115,7 +121,7 @@ extension ServerOverview {
         // The applier may have failed on a row that is rolled back by now, so a restart can be enough. Without a primary, Kingbus does not
         // restart the applier itself.
         let mayBeCured = hasApplierError && decision.needsReset(server)
-        let needsCopy = hasApplierError && !mayBeCured
+        let needsCopy = hasApplierError && !mayBeCured && facts.channel?.isStoppedByLock == false
         let isFenced = facts.isReadOnly && !facts.waitsForACK
         let kill = failure.isEmpty || isFenced ? "" : Self.killAdvice(server)
         let hint =

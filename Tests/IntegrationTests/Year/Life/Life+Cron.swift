@@ -28,8 +28,11 @@ extension Life {
         if habit != .accountJob { site.journal.add("cron: \(habit)") }
         switch habit {
         case .nightlyDump:
-            try await site.dump(
-                try await site.roles()[1], ["--set-gtid-purged=OFF", "--databases", "shop"], to: site.folder.path("nightly.sql"))
+            let replica = try await site.roles()[1]
+            // Otherwise MySQL can repeat one deadlock with the dump for 40 seconds, and block logins meanwhile; see known-limits.md.
+            // ``IntegrationTests/ApplierLocks`` provokes that deadlock.
+            try await site.run("SET GLOBAL max_write_lock_count = 1", on: replica)
+            try await site.dump(replica, ["--set-gtid-purged=OFF", "--databases", "shop"], to: site.folder.path("nightly.sql"))
         case .schemaChange:
             guard await PerconaToolkit.isAvailable else { return }
             let primary = try await site.roles()[0]
