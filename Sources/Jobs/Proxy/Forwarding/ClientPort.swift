@@ -27,9 +27,9 @@ struct ClientPort: Sendable {
             for (index, loop) in group.makeIterator().enumerated() {
                 let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0)
                 guard copy >= 0 else { throw IOError(errnoCode: errno, reason: "fcntl") }
-                let bootstrap = Self.bootstrap(on: loop).childChannelInitializer { channel in
+                let bootstrap = Self.bootstrap(on: loop) { channel in
                     turns.count(channel, at: index)
-                    return loop.makeCompletedFuture { try ForwardedConnection.serve(channel, as: kind, switchboard, wait: wait) }
+                    try ForwardedConnection.serve(channel, as: kind, switchboard, wait: wait)
                 }
                 channels.append(try await bootstrap.withBoundSocket(copy).get())
             }
@@ -44,18 +44,21 @@ struct ClientPort: Sendable {
         turns.begin(with: channels)
     }
 
-    private static func bootstrap(on loop: any EventLoop) -> ServerBootstrap {
-        // Accepted sockets inherit the kernel's options from the listening one.
-        ServerBootstrap(group: loop)
+    private static func bootstrap(on loop: any EventLoop, serve: @escaping @Sendable (any Channel) throws -> Void) -> ServerBootstrap {
+        // Clients inherit the kernel's options from the listening socket when they connect. The first ones in its queue may have connected before
+        // it had keepalive, for example during an upgrade. After one client that has it, all later ones have it.
+        let inheritsKeepalive = NIOLoopBoundBox.makeBoxSendingValue(false, eventLoop: loop)
+        return ServerBootstrap(group: loop)
             .serverChannelOption(.autoRead, value: false)
             .serverChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .serverChannelOption(.socketOption(.so_keepalive), value: 1)
-            .serverChannelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: ForwardedConnection.keepaliveSeconds)
-            .serverChannelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: ForwardedConnection.keepaliveSeconds)
-            .serverChannelOption(.tcpOption(.init(rawValue: TCP_KEEPCNT)), value: ForwardedConnection.keepaliveProbes)
-            .childChannelOption(.allowRemoteHalfClosure, value: true)
-            .childChannelOption(.maxMessagesPerRead, value: 1)
-            .childChannelOption(.recvAllocator, value: ConnectionEnd.allocator)
+            .serverChannelInitializer { channel in loop.makeCompletedFuture { try SocketOptions.enableKeepalive(on: channel) } }
+            .childChannelInitializer { channel in
+                loop.makeCompletedFuture {
+                    if !inheritsKeepalive.value { inheritsKeepalive.value = try SocketOptions.hasKeepalive(channel) }
+                    if !inheritsKeepalive.value { try SocketOptions.enableKeepalive(on: channel) }
+                    try serve(channel)
+                }
+            }
     }
 
     /// - Throws: an error for ``ConnectionReason/describe(_:)``.

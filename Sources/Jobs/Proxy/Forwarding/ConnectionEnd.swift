@@ -23,7 +23,7 @@ final class ConnectionEnd: ChannelDuplexHandler {
     }
 
     /// An idle connection keeps its last buffer, so that shrinks with the reads.
-    static let allocator = AdaptiveRecvByteBufferAllocator(minimum: 1 << 10, initial: 1 << 10, maximum: 64 << 10)
+    private static let allocator = AdaptiveRecvByteBufferAllocator(minimum: 1 << 10, initial: 1 << 10, maximum: 64 << 10)
 
     /// Nil until the server has greeted the client.
     var other: ConnectionEnd?
@@ -43,6 +43,15 @@ final class ConnectionEnd: ChannelDuplexHandler {
     var channel: (any Channel)? { context?.channel }
 
     var hasHeldBytes: Bool { !held.isEmpty }
+
+    /// Becomes the handler of a channel that has read nothing yet. Call this on the channel's loop.
+    func attach(to channel: any Channel) throws {
+        let options = channel.syncOptions
+        try options?.setOption(.allowRemoteHalfClosure, value: true)
+        try options?.setOption(.maxMessagesPerRead, value: 1)
+        try options?.setOption(.recvAllocator, value: Self.allocator)
+        try channel.pipeline.syncOperations.addHandler(self)
+    }
 
     /// Closes the socket, and drops what it has not sent yet.
     func close() { context?.close(promise: nil) }

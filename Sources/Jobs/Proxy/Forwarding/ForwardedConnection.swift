@@ -21,6 +21,13 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
         case ended
     }
 
+    /// It costs less than a scheduled task, which has a promise that fails when the task is cancelled.
+    private struct Timer: NIOScheduledCallbackHandler, Sendable {
+        let action: @Sendable () -> Void
+
+        func handleScheduledCallback(eventLoop: some EventLoop) { action() }
+    }
+
     /// Longer than the second after which the kernel repeats a lost SYN.
     private static let connectTimeout = TimeAmount.seconds(2)
     /// The kernel of a server that stands still accepts connections. The primary gets longer if the client may wait longer.
@@ -30,9 +37,6 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
     private static let retryInterval = TimeAmount.milliseconds(100)
     /// After one side has closed, the other one has this long to read the rest and to close, too.
     private static let halfClosedTimeout = TimeAmount.seconds(30)
-    /// The kernel asks a silent peer after this many seconds, and again at this interval. It gives up after ``keepaliveProbes`` times.
-    static let keepaliveSeconds: Int = 10
-    static let keepaliveProbes: Int = 3
 
     private let kind: ClientKind
     private let loop: any EventLoop
@@ -41,7 +45,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
     private var state = State.waiting
     private var client: ConnectionEnd?
     private var server: ConnectionEnd?
-    private var timer: Scheduled<Void>?
+    private var timer: NIOScheduledCallback?
     /// Increases when a server is given up, so that the result of a late attempt is recognised.
     private var attempt = 0
     /// The version of the directions that it follows. Earlier ones may still be on their way here.
@@ -63,7 +67,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
     /// - Parameter wait: how long the client may wait for a server.
     static func serve(_ channel: any Channel, as kind: ClientKind, _ switchboard: Switchboard, wait: TimeAmount) throws {
         let connection = ForwardedConnection(kind, on: channel.eventLoop, switchboard, wait: wait)
-        try channel.pipeline.syncOperations.addHandler(ConnectionEnd(report: connection.take(fromClient:_:)))
+        try ConnectionEnd(report: connection.take(fromClient:_:)).attach(to: channel)
     }
 
     /// Any thread may call this.
@@ -85,6 +89,11 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
             case .ended: break
             }
         }
+    }
+
+    private func startTimer(until deadline: NIODeadline, _ action: @escaping @Sendable () -> Void) {
+        // This fails only on a loop that has been shut down.
+        timer = try? loop.scheduleCallback(at: deadline, handler: Timer(action: action))
     }
 
     // MARK: - Holding requests back
@@ -124,7 +133,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
         (choice, isAtPrimary, version) = switchboard.choose(for: kind, avoiding: failed)
         switch choice {
         case .connect(let destination): connect(to: destination)
-        case .wait(let reason): timer = loop.scheduleTask(deadline: deadline) { [self] in refuse(.serverShutdown, reason) }
+        case .wait(let reason): startTimer(until: deadline) { [self] in refuse(.serverShutdown, reason) }
         }
     }
 
@@ -140,29 +149,20 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
     private func connect(to destination: Destination) {
         state = .connecting(destination)
         guard let host = HostPort(parsing: destination.address) else { return retry(after: "invalid address") }
-        // The kernel does not ask a peer that owes an acknowledgement, and no step in the log cuts the connections of a silent replica. Writers
-        // have no such limit, because it would also end a large statement that the primary does not read while it waits for a lock.
-        let sendTimeout = kind == .reader ? Self.keepaliveSeconds * (Self.keepaliveProbes + 1) * 1000 : 0
-        var connector = Connector(timeout: Self.connectTimeout, lookupTimeout: Self.connectTimeout) {
-            $0.channelOption(.tcpOption(.tcp_nodelay), value: 1)
-                .channelOption(.socketOption(.so_keepalive), value: 1)
-                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: Self.keepaliveSeconds)
-                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: Self.keepaliveSeconds)
-                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPCNT)), value: Self.keepaliveProbes)
-                .channelOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: sendTimeout)
-                .channelOption(.allowRemoteHalfClosure, value: true)
-                .channelOption(.maxMessagesPerRead, value: 1)
-                .channelOption(.recvAllocator, value: ConnectionEnd.allocator)
-        }
+        var connector = Connector(timeout: Self.connectTimeout, lookupTimeout: Self.connectTimeout)
         connector.maxAnswerAge = Self.maxAnswerAge
         let attempt = attempt
         connector.connect(to: host, on: loop) { [self] channel in
             guard attempt == self.attempt else { return channel.close(promise: nil) }
+            try SocketOptions.enableKeepalive(on: channel)
+            // No step in the log cuts the connections of a silent replica. Writers have no such limit, because it would also end a large
+            // statement that the primary does not read while it waits for a lock.
+            if kind == .reader { try SocketOptions.limitSending(on: channel) }
             let end = ConnectionEnd(report: take(fromServer:_:))
-            try channel.pipeline.syncOperations.addHandler(end)
+            try end.attach(to: channel)
             server = end
             let limit = max(.now() + Self.greetingTimeout, isAtPrimary ? deadline : .distantPast)
-            timer = loop.scheduleTask(deadline: limit) { [self] in retry(after: "timed out waiting for the handshake") }
+            startTimer(until: limit) { [self] in retry(after: "timed out waiting for the handshake") }
         }.whenFailure { [self] error in
             if attempt == self.attempt { retry(after: ConnectionReason.describe(error)) }
         }
@@ -178,7 +178,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
         guard .now() < deadline else {
             return refuse(.serverShutdown, "the primary \(destination.name) at \(destination.address) is unreachable: \(failure)")
         }
-        timer = loop.scheduleTask(in: Self.retryInterval) { [self] in chooseServer() }
+        startTimer(until: .now() + Self.retryInterval) { [self] in chooseServer() }
     }
 
     private func leaveServer(hasFailed: Bool) {
@@ -234,7 +234,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
     /// Passes the end of one side on to the other one, after the bytes that came before it.
     private func pass(_ event: ConnectionEnd.Event, to other: ConnectionEnd?) {
         guard other?.channel?.isActive == true else { return event == .closed ? end() : () }
-        if timer == nil { timer = loop.scheduleTask(in: Self.halfClosedTimeout) { [self] in end() } }
+        if timer == nil { startTimer(until: .now() + Self.halfClosedTimeout) { [self] in end() } }
         other?.finish(event == .closed ? .all : .output)
     }
 

@@ -14,8 +14,10 @@ struct ListeningSockets {
     private let manager: NotifySocket?
     private var inherited: [SocketAddress: Int32] = [:]
 
-    /// Has no sockets of another process.
-    init() { manager = nil }
+    /// Has no service manager.
+    ///
+    /// - Parameter inherited: sockets that listen already.
+    init(inherited: [SocketAddress: Int32] = [:]) { (manager, self.inherited) = (nil, inherited) }
 
     /// Takes the sockets that the service manager has passed to this process.
     ///
@@ -63,7 +65,7 @@ struct ListeningSockets {
     }
 
     /// Nil if it is not a socket of IPv4 or IPv6.
-    private static func address(of descriptor: Int32) -> SocketAddress? {
+    static func address(of descriptor: Int32) -> SocketAddress? {
         // Both kinds begin with the family and the port.
         var bytes = [UInt8](repeating: 0, count: MemoryLayout<sockaddr_in6>.size)
         var size = socklen_t(bytes.count)
