@@ -200,9 +200,7 @@ struct BinlogInspect: ParsableCommand {
     /// Half of the terminal's width, so that there is room for names; 0 if stdout is not a terminal.
     private static var barWidth: Int {
         guard isatty(STDOUT_FILENO) == 1 else { return 0 }
-        var size = winsize()
-        let columns = ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &size) == 0 && size.ws_col > 0 ? Int(size.ws_col) : 80
-        return max(10, min(60, columns - 90))
+        return max(10, min(60, TerminalSize(of: STDOUT_FILENO).columns - 90))
     }
 
     /// Seconds of `--interval`.

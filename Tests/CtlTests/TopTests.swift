@@ -3,6 +3,7 @@ import Common
 import Testing
 
 @testable import Job
+@testable import Terminal
 @testable import kingbus_ctl
 
 @Suite struct TopTests {
@@ -169,7 +170,7 @@ import Testing
     }
 
     @Test func `nothing is erased at the last letter of a full line`() {
-        let size = LiveScreen.Size(columns: 3, rows: 2)
+        let size = TerminalSize(columns: 3, rows: 2)
         #expect(LiveScreen.frame(["ab", "\u{1b}[31mabc\u{1b}[0m"], in: size) == "\u{1b}[Hab\u{1b}[K\r\n\u{1b}[31mabc\u{1b}[0m")
         #expect(LiveScreen.frame(["abcd"], in: size) == "\u{1b}[Habc\r\n\u{1b}[J")
     }

@@ -7,12 +7,17 @@ import Glibc
 ///     try file.write(bytes)
 ///     try file.finish()
 package struct OutputFile: ~Copyable {
+    /// `F_GETPIPE_SZ` of Linux's `fcntl.h`.
+    private static let getPipeSize: Int32 = 1032
+
     private let descriptor: Int32
     /// The path on the command line; nil for stdout.
     private let path: String?
     private let temporaryPath: String
     /// Bytes that were written.
     package private(set) var count: UInt64 = 0
+    /// The progress line is kept away while the first so many bytes are written to stdout.
+    private var maxSuspendingBytes: UInt64 = .max
 
     /// - Parameters:
     ///   - path: An ordinary file. If it exists, it is replaced by ``finish()``. Nil for stdout.
@@ -69,9 +74,19 @@ package struct OutputFile: ~Copyable {
         UnfinishedFile.forget()
     }
 
+    /// Lets the progress line stay while a pipe takes the output, because a program such as `mysql` runs it instead of printing it.
+    ///
+    /// That program may first prompt the user. So the line appears only after more was written than the pipe holds.
+    package mutating func allowProgressBesidePipe() {
+        if case let size = fcntl(descriptor, Self.getPipeSize), size > 0 { maxSuspendingBytes = UInt64(size) + 1 }
+    }
+
     package mutating func write(_ bytes: RawSpan) throws(ToolError) {
-        let last = descriptor == STDOUT_FILENO ? bytes.withUnsafeBytes { $0.last } : nil
-        try TerminalLine.suspended(forOutputEndingWith: last) { () throws(ToolError) in try writeAll(bytes) }
+        let suspending = descriptor == STDOUT_FILENO && count < maxSuspendingBytes ? Int(clamping: maxSuspendingBytes - count) : 0
+        let first = bytes.extracting(first: suspending)
+        let last = first.withUnsafeBytes { $0.last }
+        try TerminalLine.suspended(forOutputEndingWith: last) { () throws(ToolError) in try writeAll(first) }
+        try writeAll(bytes.extracting(droppingFirst: first.byteCount))
         count += UInt64(bytes.byteCount)
     }
 

@@ -19,11 +19,15 @@ package enum TerminalLine {
         var lastActivity: MonotonicTime = .now
         var activity: String = "running"
         var hasExited: Bool = false
+        var showsElapsedTime: Bool = false
+        /// Whether stdin is a pipe from which nothing has come yet. Its writer, such as ssh, may be prompting the user.
+        var awaitsInput: Bool = false
 
         mutating func draw(_ text: String, as new: Content) {
-            guard suspensions == 0, !hasExited else { return }
+            awaitsInput = awaitsInput && !isReadable(STDIN_FILENO, waits: false)
+            guard suspensions == 0, !hasExited, !awaitsInput || new == .progress, isTerminalFree else { return }
             content = new
-            writeBytes(empty + text)
+            writeBytes(empty + fitted(text, to: TerminalSize(of: STDERR_FILENO).columns))
         }
 
         mutating func erase() { if exchange(&content, with: .nothing) != .nothing { writeBytes(empty) } }
@@ -33,15 +37,11 @@ package enum TerminalLine {
     private static let empty = "\r\u{1b}[K"
     private static let quietSeconds: Double = 2
     private static let intervalMicroseconds: UInt32 = 500_000
-    /// A line that wraps cannot be erased.
-    private static let maxCharacters: Int = 79
+    /// Wide characters, such as those of Chinese, begin here.
+    private static let firstWideScalar: UInt32 = 0x1100
 
     /// Whether the user may see stdout on the same terminal, directly or through a pipe to a pager.
-    package static let sharesTerminalWithOutput: Bool = {
-        var status = stat()
-        guard isatty(STDOUT_FILENO) == 0, fstat(STDOUT_FILENO, &status) == 0 else { return true }
-        return status.st_mode & S_IFMT == S_IFIFO
-    }()
+    package static let sharesTerminalWithOutput: Bool = isatty(STDOUT_FILENO) == 1 || isPipe(STDOUT_FILENO)
 
     /// Shows the progress of some work. Call this only if stderr is a terminal.
     package static func show(_ text: String) {
@@ -61,7 +61,7 @@ package enum TerminalLine {
     package static func showElapsedTime(of command: String) {
         guard isatty(STDERR_FILENO) == 1 else { return }
         let start = MonotonicTime.now
-        state.withLock { $0.lastActivity = start }
+        state.withLock { ($0.lastActivity, $0.showsElapsedTime, $0.awaitsInput) = (start, true, isPipe(STDIN_FILENO)) }
         atexit {
             TerminalLine.state.withLock { state in
                 state.erase()
@@ -73,11 +73,11 @@ package enum TerminalLine {
                 usleep(intervalMicroseconds)
                 state.withLock { state in
                     let now = MonotonicTime.now
-                    guard state.content != .progress, !state.isLineOpen, now.seconds(since: state.lastActivity) >= quietSeconds,
-                        isTerminalFree
-                    else { return }
+                    guard state.content != .progress, !state.isLineOpen, now.seconds(since: state.lastActivity) >= quietSeconds else {
+                        return
+                    }
                     let text = "\(command) (\(ProgressRate.duration(now.seconds(since: start).rounded(.down)))): \(state.activity)"
-                    state.draw(String(text.prefix(maxCharacters)), as: .elapsedTime)
+                    state.draw(text, as: .elapsedTime)
                 }
             }
         }.detach()
@@ -108,6 +108,23 @@ package enum TerminalLine {
         return read()
     }
 
+    /// Keeps the elapsed time away until the first bytes of a pipe have come, because its writer may be prompting the user. Call this before
+    /// the first read. It returns at once for other files, and if the elapsed time is not shown.
+    package static func waitForFirstBytes(of descriptor: Int32) {
+        guard state.withLock({ $0.showsElapsedTime }), isPipe(descriptor) else { return }
+        suspendedForInput { _ = isReadable(descriptor, waits: true) }
+        state.withLock { $0.awaitsInput = false }
+    }
+
+    /// The beginning of a text that leaves the last column empty. A line that wraps cannot be erased.
+    static func fitted(_ text: String, to columns: Int) -> Substring {
+        var used = 0
+        return text.prefix { character in
+            used += character.unicodeScalars.contains { $0.value >= firstWideScalar } ? 2 : 1
+            return used < columns
+        }
+    }
+
     static func replace(by text: String) {
         state.withLock { state in
             state.erase()
@@ -133,6 +150,17 @@ package enum TerminalLine {
         var settings = termios()
         return tcgetattr(STDERR_FILENO, &settings) == 0 && settings.c_lflag & tcflag_t(ECHO) != 0
             && [-1, getpgrp()].contains(tcgetpgrp(STDERR_FILENO))
+    }
+
+    private static func isPipe(_ descriptor: Int32) -> Bool {
+        var status = stat()
+        return fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFIFO
+    }
+
+    /// Whether a pipe has bytes, or has ended.
+    private static func isReadable(_ descriptor: Int32, waits: Bool) -> Bool {
+        var input = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+        return poll(&input, 1, waits ? -1 : 0) > 0
     }
 
     private static func writeBytes(_ text: String) {

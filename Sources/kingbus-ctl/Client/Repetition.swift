@@ -3,6 +3,7 @@ import ClusterAPI
 import Common
 import Glibc
 import Job
+import Terminal
 
 /// The option `--watch`.
 struct Repetition: ParsableArguments {
@@ -97,7 +98,7 @@ extension RepeatedCommand {
                 text = Wording.wrapped("\(error)", columns: LiveScreen.size.columns).joined(separator: "\n")
             }
             let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-            var drawn: LiveScreen.Size?
+            var drawn: TerminalSize?
             repeat {
                 if drawn != LiveScreen.size { LiveScreen.draw(lines) }
                 drawn = LiveScreen.size

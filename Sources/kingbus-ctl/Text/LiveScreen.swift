@@ -1,6 +1,7 @@
 import Glibc
 import Job
 import Synchronization
+import Terminal
 
 /// The terminal while a command shows the newest state again and again.
 ///
@@ -85,18 +86,7 @@ enum LiveScreen {
 
     // MARK: - While it is open
 
-    struct Size: Hashable {
-        var columns: Int
-        var rows: Int
-    }
-
-    static var size: Size {
-        var size = winsize()
-        guard ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0, size.ws_row > 0 else {
-            return Size(columns: 80, rows: 24)
-        }
-        return Size(columns: Int(size.ws_col), rows: Int(size.ws_row))
-    }
+    static var size: TerminalSize { TerminalSize(of: STDOUT_FILENO) }
 
     /// Replaces what is shown. What does not fit is cut off.
     ///
@@ -113,7 +103,7 @@ enum LiveScreen {
     /// The text that draws the lines, and erases the rest of the window.
     ///
     /// After a full line, the cursor stays on its last letter, and an erase would remove that letter.
-    static func frame(_ lines: [String], in size: Size) -> String {
+    static func frame(_ lines: [String], in size: TerminalSize) -> String {
         var rows = lines.prefix(size.rows).map { line in
             let shown = truncated(line, to: size.columns)
             return shown == truncated(line, to: size.columns - 1) ? shown + "\u{1b}[K" : shown

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Common
 import Job
+import Terminal
 
 struct TopCommand: CtlCommand {
     static let configuration = CommandConfiguration(

@@ -34,7 +34,7 @@ extension VerifyCommand {
                 return answer
             }
             // A line that wraps could not be replaced.
-            if connection.showsProgress, let activity = answer.activity { TerminalLine.show(String(activity.onOneLine.prefix(79))) }
+            if connection.showsProgress, let activity = answer.activity { TerminalLine.show(activity.onOneLine) }
             await Deadline.pause(for: Self.pollInterval)
         }
     }

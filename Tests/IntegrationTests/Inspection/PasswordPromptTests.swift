@@ -38,6 +38,11 @@ import Testing
         /// While it is suspended, a write to the terminal blocks.
         func setOutput(suspended: Bool) { tcflow(slave, suspended ? TCOOFF : TCOON) }
 
+        func resize(columns: UInt16) throws {
+            var size = winsize(ws_row: 24, ws_col: columns, ws_xpixel: 0, ws_ypixel: 0)
+            try #require(ioctl(master, UInt(TIOCSWINSZ), &size) == 0)
+        }
+
         func type(_ text: String) {
             _ = Array(text.utf8).withUnsafeBytes { write(master, $0.baseAddress, $0.count) }
         }

@@ -1,5 +1,6 @@
 import BinlogInput
 import Common
+import Glibc
 import MySQLClient
 import Terminal
 
@@ -241,9 +242,10 @@ extension UndoEngine {
     ///
     /// - Parameter path: a file, which appears when everything is written; nil for stdout.
     func write(_ plan: Plan, to path: String?) throws(ToolError) {
-        let file = try OutputFile(path: path, mode: OutputFile.mode(replacing: path, inputs: plan.inputs.map(\.path)))
+        var file = try OutputFile(path: path, mode: OutputFile.mode(replacing: path, inputs: plan.inputs.map(\.path)))
+        file.allowProgressBesidePipe()
         let keepsLaterRows = plan.keepsLaterRows
-        let isShown = showsProgress && (path != nil || !TerminalLine.sharesTerminalWithOutput)
+        let isShown = showsProgress && (path != nil || isatty(STDOUT_FILENO) == 0)
         let byteCount = plan.units.reduce(0) { $0 + UInt64($1.byteCount) }
         let meter = isShown ? ProgressMeter("flashback: undoing", of: byteCount) : nil
         defer { meter?.end() }

@@ -22,6 +22,7 @@ extension ByteInput {
             guard errno == ENOENT else { throw Self.systemError("cannot be opened", name) }
             throw ToolError(.failure, file: name, "no such file or directory", hint: MissingFile.hint(name))
         }
+        TerminalLine.waitForFirstBytes(of: descriptor ?? STDIN_FILENO)
         if let descriptor, let (file, size) = try Self.decrypted(descriptor, at: path) {
             self.init(path: name, source: FileSource(file: file, mayGrow: true), size: size, readBytes: readBytes, growth: growth)
         } else {
