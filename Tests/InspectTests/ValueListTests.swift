@@ -69,6 +69,36 @@ import Testing
         #expect(try truths(of: conditions, for: column) == [.no, .yes, .yes, .no])
     }
 
+    @Test("a near match decides nothing in NOT IN with NULL, which is never true")
+    func nearMatchWithNull() throws {
+        let column = RowScript.Column(type: .varchar, metadata: [200, 0], value: [1] + Array("A".utf8), collation: 45)
+        let found = try truths(of: ["a IN ('a', NULL)", "a IN ('a')"], for: column)
+        #expect(found.map(\.isUndecided) == [true, true])
+        #expect(found.map(\.not) == [[.no, .unknown], [.no, .yes]])
+    }
+
+    @Test("an operator has exactly the results that SQL gives for the possible values of its operands")
+    func possibleResults() {
+        // In this order, AND is the minimum, OR the maximum, and NOT the opposite.
+        let values: [Truth] = [.no, .unknown, .yes]
+        for first in (1...7).map(Truth.init(rawValue:)) {
+            for second in (1...7).map(Truth.init(rawValue:)) {
+                func results(_ operation: (Int, Int) -> Int) -> Truth {
+                    var all: Truth = []
+                    for one in 0..<3 where first.contains(values[one]) {
+                        for other in 0..<3 where second.contains(values[other]) { all.formUnion(values[operation(one, other)]) }
+                    }
+                    return all
+                }
+                let expected: [Truth] = [
+                    results { min($0, $1) }, results { max($0, $1) }, results { $0 == 1 || $1 == 1 ? 1 : $0 == $1 ? 0 : 2 },
+                    results { one, _ in 2 - one }, results { one, _ in one == 1 ? 2 : 0 },
+                ]
+                #expect([first.and(second), first.or(second), first.xor(second), first.not, first.is(.unknown)] == expected)
+            }
+        }
+    }
+
     @Test("numbers, dates and times match in a list as they do alone")
     func otherTypes() throws {
         let numbers = ["7", "8", "9", "11"]

@@ -15,7 +15,8 @@ struct ColumnTest: Sendable {
         if let truth = test.truth(of: value, &scratch) { return truth }
         let isOrder = if case .comparison(let comparison, _) = test { comparison.isOrder } else { false }
         scratch.nearMatch = NearMatch(scratch.text(of: value), in: name, isSecret: isSecret, isOrder: isOrder)
-        return .missing
+        if case .isIn(_, hasNull: true) = test { return [.yes, .unknown] }
+        return [.yes, .no]
     }
 }
 

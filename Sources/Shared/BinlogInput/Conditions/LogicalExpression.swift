@@ -1,36 +1,37 @@
-/// The result of a test: SQL's three values, and a fourth.
-enum Truth: Sendable {
-    case no, yes
+/// The results that a test may have on the server, out of SQL's three. It has several if the row image does not hold the column
+/// (binlog_row_image is not FULL) or only a part of its value, and for a ``NearMatch``.
+struct Truth: OptionSet, Sendable {
+    let rawValue: UInt8
+
+    static var no: Truth { Truth(rawValue: 1) }
+    static var yes: Truth { Truth(rawValue: 2) }
     /// SQL's UNKNOWN: a comparison with NULL.
-    case unknown
-    /// The row image does not hold the column (binlog_row_image is not FULL), or only a part of its value; or the value is a
-    /// ``NearMatch``. Unlike UNKNOWN, it stays unknown after `IS TRUE` and similar tests.
-    case missing
+    static var unknown: Truth { Truth(rawValue: 4) }
+    /// The value is not known.
+    static var missing: Truth { Truth(rawValue: 7) }
+
+    /// Whether only the server knows if it is true.
+    var isUndecided: Bool { contains(.yes) && self != .yes }
 
     func and(_ other: Truth) -> Truth {
-        if self == .no || other == .no { return .no }
-        if self == .missing || other == .missing { return .missing }
-        return self == .yes ? other : self
+        let (either, both) = (union(other), intersection(other))
+        let mayBeUnknown = either.contains(.unknown) && self != .no && other != .no
+        return either.intersection(.no).union(both.intersection(.yes)).union(Truth.unknown.only(if: mayBeUnknown))
     }
 
     func or(_ other: Truth) -> Truth { self.not.and(other.not).not }
 
     func xor(_ other: Truth) -> Truth {
-        if self == .missing || other == .missing { return .missing }
-        if self == .unknown || other == .unknown { return .unknown }
-        return self == other ? .no : .yes
+        let (mayBeEqual, mayDiffer) = (!intersection(other).isSubset(of: .unknown), !intersection(other.not).isSubset(of: .unknown))
+        return union(other).intersection(.unknown).union(Truth.no.only(if: mayBeEqual)).union(Truth.yes.only(if: mayDiffer))
     }
 
-    var not: Truth {
-        switch self {
-        case .no: .yes
-        case .yes: .no
-        case .unknown, .missing: self
-        }
-    }
+    var not: Truth { intersection(.unknown).union(Truth.no.only(if: contains(.yes))).union(Truth.yes.only(if: contains(.no))) }
 
     /// `IS TRUE`, `IS FALSE`, `IS UNKNOWN`.
-    func `is`(_ wanted: Truth) -> Truth { self == .missing ? .missing : self == wanted ? .yes : .no }
+    func `is`(_ wanted: Truth) -> Truth { Truth.yes.only(if: contains(wanted)).union(Truth.no.only(if: self != wanted)) }
+
+    private func only(if isPossible: Bool) -> Truth { isPossible ? self : Truth(rawValue: 0) }
 }
 
 /// Tests with AND, OR, XOR and NOT between them. The depth of the expression depends on the parentheses in its text, and not on the number

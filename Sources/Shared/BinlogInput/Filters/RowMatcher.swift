@@ -21,7 +21,7 @@ package struct RowMatcher: ~Copyable {
             condition.sightings.noteMatch()
             return true
         }
-        if after == .missing || before == .missing { noteUndecided(condition) }
+        if after.isUndecided || before.isUndecided { noteUndecided(condition) }
         return false
     }
 
@@ -39,7 +39,7 @@ package struct RowMatcher: ~Copyable {
         let before: Truth = rows.event.hasBefore ? truth(of: expression, rows, isAfter: false) : .no
         if after == .yes || before == .yes {
             condition.sightings.noteMatch()
-        } else if after == .missing || before == .missing {
+        } else if after.isUndecided || before.isUndecided {
             noteUndecided(condition)
         }
         return (before == .yes, after == .yes)
@@ -56,8 +56,8 @@ package struct RowMatcher: ~Copyable {
         guard rows.event.hasBefore, rows.event.hasAfter else { return false }
         let after = truth(of: expression, rows, isAfter: true)
         let before = after == .yes ? truth(of: expression, rows, isAfter: false) : .no
-        if after == .missing || before == .missing { noteUndecided(condition) }
-        return after == .yes && before != .yes && before != .missing
+        if after.isUndecided || before.isUndecided { noteUndecided(condition) }
+        return after == .yes && !before.contains(.yes)
     }
 
     private mutating func truth(
