@@ -120,7 +120,7 @@ struct DefinitionFeed {
         _ event: RawSpan, _ checksum: ChecksumAlgorithm, _ header: EventHeader, _ walk: borrowing FileWalk, gtid: @autoclosure () -> String?
     ) throws(CodecError) -> [String] {
         let query = try QueryEvent(decoding: event, checksum: checksum)
-        let isMariaDB = ServerVersion(parsing: walk.description?.serverVersion ?? "").isMariaDB
+        let isMariaDB = walk.isMariaDB
         if isWatching { redaction?.follow(TableStatement(query, isMariaDB: isMariaDB)?.renamedColumns ?? []) }
         if TableStatement.mayConcernTables(query.query) {
             created?.take(event, checksum: checksum, isMariaDB: isMariaDB, at: walk.reader.offset)

@@ -77,6 +77,7 @@ import Testing
     func excerpts() {
         #expect(excerpt(Array("  SELECT\n\t 1 ".utf8)) == "SELECT 1")
         #expect(excerpt(Array("añb€c😀d".utf8), 4) == "añb€…")
+        #expect((3...7).map { excerpt(Array("ab c  de ".utf8), $0) } == ["ab…", "ab c…", "ab c…", "ab c d…", "ab c de"])
         #expect(excerpt(Array("añb€".utf8), 4) == "añb€")
         #expect(excerpt([0x61, 0x1b, 0x5b, 0x62, 0x7f, 0xc2, 0x9b]) == "a?[b??")
         #expect(excerpt(Array("a\u{202e}b\u{2066}c§‰".utf8)) == "a?b?c§‰")

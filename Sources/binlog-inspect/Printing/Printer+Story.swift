@@ -131,6 +131,7 @@ extension Printer {
     /// Whether CSV has a statement. It has all that may have changed or removed the selected rows, because it would otherwise look complete
     /// without these changes.
     private func isInAudit(_ query: borrowing QueryEvent, _ kind: ChangeKind) -> Bool {
+        if selectsAll { return true }
         let rows = options.rows
         let concernsRows = kind == .ddl ? rows.mayRemoveRows(by: query, options.rewrite) : rows.mayChangeRows(by: query, options.rewrite)
         return isWanted(query, kind, isShownAnyway: concernsRows)

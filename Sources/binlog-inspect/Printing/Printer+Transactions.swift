@@ -44,7 +44,8 @@ extension Printer {
         }
         var part =
             place.flatMap { transaction.counts.changes?.parts[$0] }
-            ?? TransactionChanges.Part(table: table, kind: kind, isChanged: kind == .update ? table.names.map { _ in false } : [])
+            ?? TransactionChanges.Part(
+                table: table, kind: kind, isChanged: Array(repeating: false, count: kind == .update ? table.names.count : 0))
         let earlierCount = part.rowCount
         while try rows.next() {
             guard isMatch(rows, table) else { continue }
@@ -116,11 +117,21 @@ extension Printer {
         scratch.append(" ")
         scratch.append(spacePadded: changes.rowCount, width: 8)
         for (index, part) in changes.parts.enumerated() {
-            scratch.append(text: "\(index == 0 ? " " : ";") \(part.kind.rawValue) ")
+            if index > 0 { scratch.append(";") } else { scratch.append(" ") }
+            scratch.append(" ")
+            scratch.append(utf8: part.kind.rawValue)
+            scratch.append(" ")
             scratch.append(contentsOf: part.table.textName)
-            if changes.parts.count > 1 { scratch.append(text: " \(part.rowCount)") }
-            let columns = zip(part.table.names, part.isChanged).filter(\.1).map(\.0)
-            if !columns.isEmpty { scratch.append(text: " (\(columns.joined(separator: ", ")))") }
+            if changes.parts.count > 1 {
+                scratch.append(" ")
+                scratch.append(decimal: part.rowCount)
+            }
+            var isFirst = true
+            for column in part.isChanged.indices where part.isChanged[column] {
+                if exchange(&isFirst, with: false) { scratch.append(" (") } else { scratch.append(", ") }
+                scratch.append(utf8: part.table.names[column])
+            }
+            if !isFirst { scratch.append(")") }
         }
         if changes.hasMoreParts { scratch.append("; and more") }
         if changes.statementCount > (changes.parts.isEmpty ? 1 : 0) { scratch.append(text: "  [statements: \(changes.statementCount)]") }

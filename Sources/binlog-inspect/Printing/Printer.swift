@@ -341,6 +341,11 @@ struct Printer: ~Copyable {
 
     private static func isBegin(_ statement: RawSpan) -> Bool {
         if statement.spells("BEGIN") { return true }
+        // The first letter rules out most DDL.
+        switch statement.isEmpty ? " " : Unicode.Scalar(statement.byte(at: 0)) {
+        case "A", "C", "D", "a", "c", "d": return false
+        default: break
+        }
         let words = StatementWords(statement)
         return words.first == "BEGIN" || words.first == "START" || words.first == "XA" && (words[1] == "START" || words[1] == "BEGIN")
     }

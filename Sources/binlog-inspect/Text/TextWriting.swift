@@ -116,6 +116,12 @@ extension ByteSink {
                 written += 1
                 space = false
             }
+            let count = text.extracting(index..<text.byteCount).plainCount(upTo: limit - written)
+            guard count == 0 else {
+                append(text.extracting(index..<index + count))
+                (index, written) = (index + count, written + count)
+                continue
+            }
             index += append(characterOf: text, at: index)
             written += 1
         }
@@ -148,6 +154,18 @@ extension ByteSink {
             append(text.extracting(index..<index + length))
         }
         return Swift.max(length, 1)
+    }
+}
+
+extension RawSpan {
+    /// The number of bytes at the beginning that are visible ASCII characters, or single spaces between them.
+    fileprivate func plainCount(upTo limit: Int) -> Int {
+        var count = 0
+        for index in 0..<min(byteCount, limit) {
+            let next = byte(at: index)
+            if next > 0x20, next < 0x7f { count = index + 1 } else if next != 0x20 || index > count { break }
+        }
+        return count
     }
 }
 

@@ -388,7 +388,6 @@ package struct DefinitionWalk {
     }
 
     private mutating func take(_ query: borrowing QueryEvent, _ walk: borrowing FileWalk) {
-        let isMariaDB = ServerVersion(parsing: walk.description?.serverVersion ?? "").isMariaDB
         let gtid = Self.gtid(identity, walk.reader.checksum)
         if let gtid, let time = walk.reader.header?.timestamp {
             var hasher = Hasher()
@@ -396,7 +395,7 @@ package struct DefinitionWalk {
             query.query.withUnsafeBytes { hasher.combine(bytes: $0) }
             guard takenStatements.insert(hasher.finalize()).inserted else { return }
         }
-        log.take(query, isMariaDB: isMariaDB, at: walk.reader.offset, gtid: gtid)
+        log.take(query, isMariaDB: walk.isMariaDB, at: walk.reader.offset, gtid: gtid)
     }
 
     private static func gtid(_ event: [UInt8], _ checksum: ChecksumAlgorithm) -> String? {

@@ -18,6 +18,8 @@ package struct FileWalk: ~Copyable {
 
     /// The content of the last FORMAT_DESCRIPTION.
     package private(set) var description: FormatDescriptionEvent?
+    /// Whether MariaDB wrote that event.
+    package private(set) var isMariaDB: Bool = false
     package internal(set) var eventCount = 0
     package private(set) var transactionCount = 0
     /// Whether the end positions in the event headers are positions in this file. In a relay log, they are positions in a file of the
@@ -157,6 +159,7 @@ package struct FileWalk: ~Copyable {
         let description = try FormatDescriptionEvent(decoding: reader.head)
         reader.adopt(description)
         self.description = description
+        isMariaDB = ServerVersion(parsing: description.serverVersion).isMariaDB
         relay.take(description, header, isFirst: eventCount == 1)
         if eventCount == 1 {
             let end = UInt32(truncatingIfNeeded: reader.offset + UInt64(header.eventLength))
