@@ -78,7 +78,8 @@ struct DefinitionFeed {
         let isNext = file.bounds == nil ? isNextName : last.entry > 0 && last.entry == file.progress.last
         if !isNext || created == nil { created = makeCreated() }
         last = (name, 0)
-        return created?.begin(file.path) ?? .end
+        let isReadableTwice = !isWatching && file.archived == nil && InputKind.isReadableTwice(file.path)
+        return created?.begin(file.path, isReadableTwice: isReadableTwice) ?? .end
     }
 
     /// Ends the file that was begun last.
@@ -123,7 +124,8 @@ struct DefinitionFeed {
         let isMariaDB = walk.isMariaDB
         if isWatching { redaction?.follow(TableStatement(query, isMariaDB: isMariaDB)?.renamedColumns ?? []) }
         if TableStatement.mayConcernTables(query.query) {
-            created?.take(event, checksum: checksum, isMariaDB: isMariaDB, at: walk.reader.offset)
+            let isCompressed = header.type == .queryCompressed
+            created?.take(event, checksum: checksum, isMariaDB: isMariaDB, isCompressed: isCompressed, at: walk.reader.offset)
         }
         return schema?.take(query, isMariaDB: isMariaDB, at: walk.reader.offset, time: header.timestamp, gtid: gtid()) ?? []
     }
