@@ -40,7 +40,9 @@ struct DefinitionFeed {
         // Even for scripts, --redact needs to know the generated columns.
         let needsCreated = !options.print.isForScripts || redaction != nil && isWatching
         makeCreated = namesNoColumns || hasGaps || !needsCreated || schema != nil ? nil : { DeferredTables(rewrite: rewrite, hints: hints) }
-        guard schema != nil || options.print.tellsStory || options.print.redaction != nil else { return }
+        // Without a schema, later statements give CSV only the other names of a condition's columns.
+        let followsNames = options.print.followsRows || options.print.tellsStory && !options.print.rows.conditions.isEmpty
+        guard schema != nil || followsNames || options.print.redaction != nil else { return }
         guard !isWatching else {
             schema?.watch()
             if schema?.isLive == true, !options.follows, list.hasOnlyFiles { completeUntil = 0 }

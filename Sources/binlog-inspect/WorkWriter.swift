@@ -37,7 +37,7 @@ struct WorkWriter: ~Copyable {
         readsAll = options.verify
         // To count lines, or to remember keys and names, one thread must print everything.
         pipeline = Pipeline(
-            threadCount: print.limit == nil && !print.tellsStory && print.redaction == nil ? options.threadCount : 1, output: output
+            threadCount: print.limit == nil && !print.followsRows && print.redaction == nil ? options.threadCount : 1, output: output
         ) { Printer(print) }
         work = pipeline.make(in: file, isContinued: false)
         context = TransactionContext(keepsVariables: print.format == .sql)

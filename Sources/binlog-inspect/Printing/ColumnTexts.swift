@@ -8,6 +8,8 @@ final class ColumnTexts {
     let textLabels: ColumnLabels
     /// `"name":`.
     let jsonLabels: ColumnLabels
+    /// `"name",`.
+    private(set) lazy var csvLabels: ColumnLabels = ColumnLabels(names.map { Printer.csvCells([$0]) }, separator: [])
     /// Made for the first table that is printed as SQL.
     private var sql: RedoTable.Columns?
 

@@ -8,7 +8,7 @@ import Common
 ///
 /// Only one thread writes at a time, also to a file: the kernel locks the file, so that two threads would be slower.
 final class Pipeline: @unchecked Sendable {
-    // Mutable state is used only inside the monitor; `output`, `rows` and `transactions` only by the thread whose turn it is.
+    // Mutable state is used only inside the monitor; `output`, and the properties after `threads`, only by the thread whose turn it is.
     /// The total size of all batches, unless a single one is larger.
     private static let maxBytes = 8 << 20
     /// A batch with more memory is not reused.
@@ -41,6 +41,7 @@ final class Pipeline: @unchecked Sendable {
     private var threads: [WorkerThread] = []
     @exclusivity(unchecked) private var rows = RowSummary()
     @exclusivity(unchecked) private var transactions = TransactionSummary()
+    private let undecidedXA: RowTrail.Undecided = RowTrail.Undecided()
 
     /// The result of a batch.
     private final class Printed {
@@ -134,8 +135,17 @@ final class Pipeline: @unchecked Sendable {
     /// Waits for the turn of batch `number`, and writes its output up to now. This is for batches whose output is too large to wait in
     /// memory.
     func write(_ bytes: RawSpan, of number: UInt64) {
-        monitor.locked { while turn != number { monitor.wait() } }
+        awaitTurn(of: number)
         pass(bytes, of: number)
+    }
+
+    /// Waits until all batches before batch `number` are written.
+    func awaitTurn(of number: UInt64) { monitor.locked { while turn != number { monitor.wait() } } }
+
+    /// Waits for the turn of batch `number`, and returns the XA transactions that are not decided. The batch may change them.
+    func undecided(before number: UInt64) -> RowTrail.Undecided {
+        awaitTurn(of: number)
+        return undecidedXA
     }
 
     /// Passes on the state of a transaction at the end of batch `number`. The next batch continues the transaction.

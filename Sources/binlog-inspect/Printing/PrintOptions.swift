@@ -42,7 +42,7 @@ struct PrintOptions: Sendable {
     var isForScripts: Bool { [.json, .sql].contains(format) && !isHistory || rows.conditions.contains(where: \.comparesNumbered) }
     /// Whether the selection follows rows through new keys and names.
     var followsRows: Bool { isHistory || format == .history }
-    /// Whether the output has entries that refer to earlier transactions. One thread must print them.
+    /// Whether the output has entries that refer to earlier transactions.
     var tellsStory: Bool { followsRows || format == .csv }
 }
 

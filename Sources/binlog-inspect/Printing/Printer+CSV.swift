@@ -10,40 +10,43 @@ extension Printer {
 
     mutating func printCSV(_ rows: inout RowReader, _ table: TablePrinting, _ header: EventHeader, _ place: Place) throws(CodecError) {
         let isUpdate = rows.event.hasBefore && rows.event.hasAfter
-        var head = ByteSink(capacity: 256)
-        var tail = ByteSink(capacity: 256)
-        appendHead(header, table.name, rows.event.action.kind.rawValue, to: &head)
-        appendTail(transaction.query, invoker: nil, note: nil, place, to: &tail)
-        let eventHeadCount = head.count
+        let labels = table.texts.csvLabels
+        var eventHeadCount: Int?
         while try rows.next() {
             guard isMatch(rows, table), !isEnough else { continue }
             transaction.counts.printedRows += 1
             lines += 1
-            head.truncate(to: eventHeadCount)
-            head.append(cell: name(of: rows, table))
-            head.append(",")
+            if let eventHeadCount {
+                csvHead.truncate(to: eventHeadCount)
+            } else {
+                makeCSVHead(header, table.csvName, rows.event.action.kind.rawValue)
+                makeCSVTail(transaction.query, invoker: nil, note: nil, place)
+                eventHeadCount = csvHead.count
+            }
+            writeName(of: rows, table)
+            csvHead.append(cell: comparison.unsafeBytes)
+            csvHead.append(",")
             for column in table.names.indices {
                 let (old, new) = (
                     rows.event.hasBefore ? rows.beforeIndex(of: column) : nil, rows.event.hasAfter ? rows.afterIndex(of: column) : nil
                 )
                 guard isUpdate ? rows.changes(column: column) : old != nil || new != nil else { continue }
-                sink.append(head)
-                sink.append(cell: table.names[column])
-                sink.append(",")
+                sink.append(csvHead)
+                labels.append(column, isFirst: true, to: &sink)
                 if let old { printCell(rows.before(old), table) }
                 sink.append(",")
                 if let new { printCell(rows.after(new), table) }
-                sink.append(tail)
+                sink.append(csvTail)
             }
         }
     }
 
     mutating func printCSV(_ remark: Remark, _ header: EventHeader, _ place: Place) {
-        var line = ByteSink(capacity: 256)
-        appendHead(header, TableName(database: remark.database, table: ""), remark.type, to: &line)
-        line.append(",,,")
-        appendTail(remark.statement, invoker: remark.invoker, note: remark.meaning, place, to: &line)
-        sink.append(line)
+        makeCSVHead(header, Self.csvCells([remark.database, ""]), remark.type)
+        makeCSVTail(remark.statement, invoker: remark.invoker, note: remark.meaning, place)
+        sink.append(csvHead)
+        sink.append(",,,")
+        sink.append(csvTail)
     }
 
     mutating func printCSV(note: String, gtid: String?) {
@@ -52,37 +55,48 @@ extension Printer {
         sink.append("\r\n")
     }
 
-    /// The cells before that of the row.
-    private func appendHead(_ header: EventHeader, _ name: TableName, _ type: String, to line: inout ByteSink) {
-        line.append(microsecondTime: header.commitTime(recorded: transaction.commitTime))
-        line.append(",")
-        line.append(contentsOf: transaction.gtid)
-        line.append(",")
-        line.append(decimal: header.serverID)
-        line.append(",")
-        if let thread = transaction.clientThread { line.append(decimal: thread) }
-        line.append(",")
-        for text in [name.database, name.table] {
-            if !text.isEmpty { line.append(cell: text.onOneLine) }
-            line.append(",")
+    /// A cell and a comma for each name.
+    static func csvCells(_ names: [String]) -> [UInt8] {
+        var cells = ByteSink(capacity: 64)
+        for name in names {
+            if !name.isEmpty { cells.append(cell: name.onOneLine) }
+            cells.append(",")
         }
-        line.append(utf8: type)
-        line.append(",")
+        return cells.bytes.array
     }
 
-    /// The cells after that of the new value.
-    private func appendTail(_ statement: [UInt8], invoker: String?, note: String?, _ place: Place, to line: inout ByteSink) {
-        line.append(",")
+    /// Puts the cells before that of the row into ``csvHead``.
+    ///
+    /// - Parameter name: the cells of the database and the table.
+    private mutating func makeCSVHead(_ header: EventHeader, _ name: [UInt8], _ type: String) {
+        csvHead.removeAll(keeping: Self.sinkBytes)
+        times.append(microseconds: header.commitTime(recorded: transaction.commitTime), to: &csvHead)
+        csvHead.append(",")
+        csvHead.append(contentsOf: transaction.gtid)
+        csvHead.append(",")
+        csvHead.append(decimal: header.serverID)
+        csvHead.append(",")
+        if let thread = transaction.clientThread { csvHead.append(decimal: thread) }
+        csvHead.append(",")
+        csvHead.append(contentsOf: name)
+        csvHead.append(utf8: type)
+        csvHead.append(",")
+    }
+
+    /// Puts the cells after that of the new value into ``csvTail``.
+    private mutating func makeCSVTail(_ statement: [UInt8], invoker: String?, note: String?, _ place: Place) {
+        csvTail.removeAll(keeping: Self.sinkBytes)
+        csvTail.append(",")
         if !statement.isEmpty {
             var text = ByteSink(capacity: 512)
             append(statement: statement, to: &text)
-            if text.count > 0 { line.append(cell: text.unsafeBytes) }
+            if text.count > 0 { csvTail.append(cell: text.unsafeBytes) }
         }
-        for cell in [invoker?.onOneLine ?? "", note ?? (place.isUncommitted ? "uncommitted" : "")] {
-            line.append(",")
-            if !cell.isEmpty { line.append(cell: cell) }
-        }
-        line.append("\r\n")
+        csvTail.append(",")
+        if let invoker, !invoker.isEmpty { csvTail.append(cell: invoker.onOneLine) }
+        csvTail.append(",")
+        if let note = note ?? (place.isUncommitted ? "uncommitted" : nil) { csvTail.append(cell: note) }
+        csvTail.append("\r\n")
     }
 
     /// Numbers and NULL have no quotes, so that NULL differs from the text "NULL".

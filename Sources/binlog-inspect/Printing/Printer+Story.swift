@@ -46,19 +46,26 @@ extension Printer {
 
     /// The columns that tell a row from others: its key, or else all that its first image has.
     func identity(of rows: borrowing RowReader, _ table: TablePrinting) -> [Int] {
-        var columns: [Int] = []
-        for column in table.key.isEmpty ? Array(table.names.indices) : table.key
-        where (rows.event.hasBefore ? rows.beforeIndex(of: column) : rows.afterIndex(of: column)) != nil { columns.append(column) }
+        var columns = table.key.isEmpty ? Array(table.names.indices) : table.key
+        // Most images have the whole key, which is then not copied.
+        for place in columns.indices.reversed()
+        where (rows.event.hasBefore ? rows.beforeIndex(of: columns[place]) : rows.afterIndex(of: columns[place])) == nil {
+            columns.remove(at: place)
+        }
         return columns
     }
 
     /// `id=7, site='a'`, before the change.
     mutating func name(of rows: borrowing RowReader, _ table: TablePrinting) -> String {
+        writeName(of: rows, table)
+        return comparison.string
+    }
+
+    /// Puts ``name(of:_:)`` into ``comparison``.
+    mutating func writeName(of rows: borrowing RowReader, _ table: TablePrinting) {
         comparison.removeAll()
         for column in identity(of: rows, table) {
-            if comparison.count > 0 { comparison.append(", ") }
-            comparison.append(utf8: table.names[column])
-            comparison.append("=")
+            table.textLabels.append(column, isFirst: comparison.count == 0, to: &comparison)
             if table.hides(column) {
                 comparison.append(utf8: Redaction.mark)
             } else if let place = rows.beforeIndex(of: column) {
@@ -67,7 +74,6 @@ extension Printer {
                 appendText(of: rows.after(place))
             }
         }
-        return comparison.string
     }
 
     /// Whether a change is of a row that `--where` selects, or has selected by an earlier key.
@@ -213,9 +219,10 @@ extension Printer {
     private mutating func takeEnd(_ query: borrowing QueryEvent, _ words: StatementWords, _ header: EventHeader, _ place: Place) {
         var decided: (type: String, meaning: String)?
         switch XAStatement(query.query) {
-        case .commit(let xid)?: decided = trail.decide(xid, isCommitted: true).map { ("commit", "the changes of \($0) were committed") }
+        case .commit(let xid)?:
+            decided = trail.decide(xid, isCommitted: true, in: undecided).map { ("commit", "the changes of \($0) were committed") }
         case .rollback(let xid)?:
-            decided = trail.decide(xid, isCommitted: false).map { ("rollback", "the changes of \($0) were rolled back") }
+            decided = trail.decide(xid, isCommitted: false, in: undecided).map { ("rollback", "the changes of \($0) were rolled back") }
         default:
             guard words.first == "COMMIT" || words.first == "ROLLBACK" && !words.words.contains("TO") else { return }
             trail.endTransaction()
@@ -232,6 +239,18 @@ extension Printer {
         }
     }
 
+    /// The XA transactions as the earlier batches have left them.
+    private var undecided: RowTrail.Undecided {
+        guard let batch else { preconditionFailure("events are printed only in a batch") }
+        return batch.pipeline.undecided(before: batch.number)
+    }
+
+    /// Records an event that makes the output incomplete, unless an earlier batch has one.
+    func recordLoss(_ type: EventType, at place: Place) {
+        if let batch { batch.pipeline.awaitTurn(of: batch.number) }
+        options.loss.record(type, in: path, at: place.offset)
+    }
+
     private var hasPrintedChanges: Bool { transaction.counts.printedRows > 0 || transaction.counts.isIntroduced }
 
     /// Takes an XID or an XA PREPARE.
@@ -242,11 +261,11 @@ extension Printer {
         guard !prepare.isOnePhase else { return }
         var xid = ByteSink(capacity: 64)
         EventText.appendXID(of: prepare, to: &xid)
-        trail.prepare(xid.bytes.array, as: transactionName, isPrinted: hasPrintedChanges)
+        trail.prepare(xid.bytes.array, as: transactionName, isPrinted: hasPrintedChanges, in: undecided)
     }
 
     func noteUndecidedXA() {
-        let names = trail.prepared.values.filter(\.isPrinted).map(\.name)
+        let names = undecided.byXID.values.filter(\.isPrinted).map(\.name)
         guard let first = names.min() else { return }
         options.rows.sightings.take(
             .xa,

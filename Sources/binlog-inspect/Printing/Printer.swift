@@ -19,7 +19,7 @@ struct Printer: ~Copyable {
     /// Converts statements to UTF-8.
     var clientText = ClientText()
     var columns = EventText.Columns()
-    private var times = TimeWriter()
+    var times = TimeWriter()
     // These values are read from the options once, and not for every event: all threads share the objects in the options, which makes
     // access slow.
     /// Whether all rows and statements are printed.
@@ -41,6 +41,11 @@ struct Printer: ~Copyable {
     let followsRows: Bool
     let tellsStory: Bool
     var trail = RowTrail()
+    /// The batch that is being printed.
+    private(set) var batch: (pipeline: Pipeline, number: UInt64)?
+    /// The cells of CSV before the name of a column, and after its new value.
+    var csvHead: ByteSink = ByteSink(capacity: 1 << 10)
+    var csvTail: ByteSink = ByteSink(capacity: 1 << 10)
     /// The number of lines up to now, if there is a limit.
     var lines: UInt64 = 0
 
@@ -100,7 +105,8 @@ struct Printer: ~Copyable {
     mutating func print(_ work: EventBatch, in pipeline: Pipeline) throws(ToolError) {
         let number = work.number
         sink.drain = { pipeline.write($0, of: number) }
-        defer { sink.drain = nil }
+        batch = (pipeline, number)
+        defer { (sink.drain, batch) = (nil, nil) }
         enter(work.contextFile ?? work.file)
         details.removeAll()
         triggerChecks.removeAll()
@@ -272,7 +278,7 @@ struct Printer: ~Copyable {
             let load = try ExecuteLoadQueryEvent(decoding: event, checksum: checksum)
             transaction.charset = load.statement.clientCharset
             if let place { printStatement(load.statement, header, place) }
-        case _ where tellsStory && header.mayHideChanges: if let place { options.loss.record(header.type, in: path, at: place.offset) }
+        case _ where tellsStory && header.mayHideChanges: if let place { recordLoss(header.type, at: place) }
         default: if options.format == .sql { try takeForSQL(header, event, place, checksum) }
         }
         if transaction.offset == nil { transaction.offset = place?.offset }
@@ -425,7 +431,7 @@ struct Printer: ~Copyable {
     private mutating func takeLoss(
         _ header: EventHeader, _ event: RawSpan, _ place: Place, _ checksum: ChecksumAlgorithm
     ) throws(CodecError) {
-        if tellsStory { options.loss.record(header.type, in: path, at: place.offset) }
+        if tellsStory { recordLoss(header.type, at: place) }
         switch options.format {
         case .text, .sql: break
         case .json: try printLossInJSON(header, event, place, checksum)

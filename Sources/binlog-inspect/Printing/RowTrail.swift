@@ -1,6 +1,6 @@
 import Common
 
-/// The keys that the rows of a history have got, and the XA transactions whose printed changes are not decided yet.
+/// The keys that the rows of a history have got.
 struct RowTrail {
     struct Key: Hashable {
         let table: TableName
@@ -16,11 +16,14 @@ struct RowTrail {
         fileprivate let steps: [(key: Key, wasFollowed: Bool)]
     }
 
+    /// The XA transactions whose printed changes are not decided yet.
+    final class Undecided {
+        fileprivate(set) var byXID: [[UInt8]: Prepared] = [:]
+    }
+
     private var keys: Set<Key> = []
     /// What the open transaction has done to them.
     private var steps: [(key: Key, wasFollowed: Bool)] = []
-    /// By their XIDs.
-    private(set) var prepared: [[UInt8]: Prepared] = [:]
 
     var isEmpty: Bool { keys.isEmpty }
 
@@ -33,15 +36,15 @@ struct RowTrail {
 
     mutating func endTransaction() { steps = [] }
 
-    mutating func prepare(_ xid: [UInt8], as name: String, isPrinted: Bool) {
-        if isPrinted || !steps.isEmpty { prepared[xid] = Prepared(name: name, isPrinted: isPrinted, steps: steps) }
+    func prepare(_ xid: [UInt8], as name: String, isPrinted: Bool, in undecided: Undecided) {
+        if isPrinted || !steps.isEmpty { undecided.byXID[xid] = Prepared(name: name, isPrinted: isPrinted, steps: steps) }
     }
 
     /// Takes an XA COMMIT or XA ROLLBACK.
     ///
     /// - Returns: The name of the transaction; nil if nothing of it was printed.
-    mutating func decide(_ xid: [UInt8], isCommitted: Bool) -> String? {
-        guard let found = prepared.removeValue(forKey: xid) else { return nil }
+    mutating func decide(_ xid: [UInt8], isCommitted: Bool, in undecided: Undecided) -> String? {
+        guard let found = undecided.byXID.removeValue(forKey: xid) else { return nil }
         for (key, wasFollowed) in found.steps.reversed() where !isCommitted {
             if wasFollowed { keys.insert(key) } else { keys.remove(key) }
         }

@@ -10,12 +10,15 @@ final class TablePrinting {
     let counts: TableCounts?
     /// `database.table`, for a line of text.
     let textName: [UInt8]
+    let texts: ColumnTexts
     /// See ``ColumnTexts``.
     let names: [String]
     let textLabels: ColumnLabels
     let jsonLabels: ColumnLabels
     /// `"database":"…","table":"…"`.
     let jsonName: [UInt8]
+    /// `"database","table",`.
+    private(set) lazy var csvName: [UInt8] = Printer.csvCells([name.database, name.table])
     /// For SQL output; nil for other output.
     let sql: RedoTable?
     /// The rows that are selected; nil for none.
@@ -53,7 +56,7 @@ final class TablePrinting {
         textName = Array(map.printedName.utf8)
         name = TableName(database: map.database, table: map.table)
         (lastName, key) = (name, map.keyColumns)
-        self.counts = counts
+        (self.counts, self.texts) = (counts, texts)
         (names, textLabels, jsonLabels) = (texts.names, texts.textLabels, texts.jsonLabels)
         var sink = ByteSink(capacity: 64)
         sink.append("\"database\":")

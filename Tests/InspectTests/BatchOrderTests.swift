@@ -1,0 +1,42 @@
+import BinlogInput
+import Common
+import TestSupport
+import Testing
+
+@testable import binlog_inspect
+
+/// Output that depends on earlier batches, which other threads have printed.
+@Suite struct BatchOrderTests {
+    /// Adds a transaction that fills a batch.
+    private func fill(_ file: inout ScriptedFile, table: String) {
+        file.query("BEGIN")
+        file.table(table == "t" ? 7 : 8, name: table)
+        file.insert([[UInt8](repeating: UInt8(ascii: "x"), count: EventBatch.wantedBytes)], table: table == "t" ? 7 : 8)
+        file.commit()
+    }
+
+    private func inspect(_ file: ScriptedFile, _ format: PrintOptions.Format) throws -> Inspected {
+        var options = InspectOptions(threadCount: 3)
+        options.print = PrintOptions(format: format)
+        let folder = try TemporaryFolder()
+        return try Inspected([folder.write(file.bytes)], options)
+    }
+
+    @Test("CSV has the rollback of an XA transaction that an earlier batch has prepared")
+    func rollback() throws {
+        var file = ScriptedFile()
+        for _ in 0..<3 {
+            file.query("XA START X'61',X'',1")
+            file.table()
+            file.insert([[UInt8](repeating: UInt8(ascii: "x"), count: EventBatch.wantedBytes)])
+            file.query("XA END X'61',X'',1")
+            // Two phases; the format, the lengths of both parts, and the XID.
+            file.add(.xaPrepare, [0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0x61])
+            file.query("XA ROLLBACK X'61',X'',1")
+        }
+        let shown = try inspect(file, .csv)
+        #expect(shown.error == nil)
+        let types = shown.lines.dropFirst().map { $0.prefix(100).split(separator: ",", omittingEmptySubsequences: false)[6] }
+        #expect(types == ["insert", "rollback", "insert", "rollback", "insert", "rollback"])
+    }
+}
