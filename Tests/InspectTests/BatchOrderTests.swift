@@ -22,6 +22,27 @@ import Testing
         return try Inspected([folder.write(file.bytes)], options)
     }
 
+    @Test("SQL checks the triggers of a table before its first change, and again only after DDL")
+    func triggerChecks() throws {
+        var file = ScriptedFile()
+        for table in ["t", "t", "u", "t", "u"] { fill(&file, table: table) }
+        file.query("CREATE TABLE v (a INT)")
+        for table in ["u", "t", "u", "t"] { fill(&file, table: table) }
+        // The output of this row does not fit into the memory of its thread.
+        file.query("BEGIN")
+        file.table(9, name: "w")
+        file.insert([[UInt8](repeating: 0xff, count: Printer.sinkBytes)], table: 9)
+        file.commit()
+        let shown = try inspect(file, .sql)
+        #expect(shown.error == nil)
+        let steps: [String] = shown.lines.compactMap { line in
+            if line.hasPrefix("INSERT INTO `d`.`") { return String(line.dropFirst(17).prefix(1)) }
+            guard line.hasPrefix("SET @@SESSION.sql_safe_updates=IF(") else { return nil }
+            return (line.contains("would fire again") ? "?" : "!") + line.dropLast(9).suffix(1)
+        }
+        #expect(steps.joined(separator: " ") == "!t ?t t t !u ?u u t u !u ?u u !t ?t t u t !w ?w w")
+    }
+
     @Test("CSV has the rollback of an XA transaction that an earlier batch has prepared")
     func rollback() throws {
         var file = ScriptedFile()

@@ -42,6 +42,7 @@ final class Pipeline: @unchecked Sendable {
     @exclusivity(unchecked) private var rows = RowSummary()
     @exclusivity(unchecked) private var transactions = TransactionSummary()
     private let undecidedXA: RowTrail.Undecided = RowTrail.Undecided()
+    private var triggerChecks: TriggerChecks = TriggerChecks()
 
     /// The result of a batch.
     private final class Printed {
@@ -49,8 +50,9 @@ final class Pipeline: @unchecked Sendable {
         var counted = Counted()
     }
 
-    /// The counts of a batch, or of its intact part.
+    /// The counts and marks of a batch, or of its intact part.
     private struct Counted {
+        var marks: [TriggerMarks.Mark] = []
         var rows = RowSummary()
         var transactions: [EndedTransaction] = []
     }
@@ -93,8 +95,12 @@ final class Pipeline: @unchecked Sendable {
         }
     }
 
-    /// Waits until everything that was submitted is written.
-    func drain() { monitor.locked { while turn < submitted { monitor.wait() } } }
+    /// Waits until everything that was submitted is written, before the reader waits for more input.
+    func drain() {
+        monitor.locked { while turn < submitted { monitor.wait() } }
+        // The server that executes the script may get a trigger meanwhile.
+        triggerChecks.repeatAll()
+    }
 
     /// Waits until everything is written.
     ///
@@ -118,7 +124,8 @@ final class Pipeline: @unchecked Sendable {
                 do throws(ToolError) { try printer.print(work, in: self) } catch { failure = error }
             }
             if work.isCutShort { report(printer.transaction.counts, endOf: work.number) }
-            complete(work, &printer.sink, printer.summary.takeChanges(), failure)
+            let marks = printer.triggerMarks.removeAll()
+            complete(work, &printer.sink, Counted(marks: marks, rows: printer.summary.takeChanges(), transactions: work.transactions), failure)
         }
     }
 
@@ -134,9 +141,9 @@ final class Pipeline: @unchecked Sendable {
 
     /// Waits for the turn of batch `number`, and writes its output up to now. This is for batches whose output is too large to wait in
     /// memory.
-    func write(_ bytes: RawSpan, of number: UInt64) {
+    func write(_ bytes: RawSpan, _ marks: [TriggerMarks.Mark], of number: UInt64) {
         awaitTurn(of: number)
-        pass(bytes, of: number)
+        pass(bytes, marks, of: number)
     }
 
     /// Waits until all batches before batch `number` are written.
@@ -169,8 +176,8 @@ final class Pipeline: @unchecked Sendable {
     /// Lets the reader know that no more events are printed.
     func stop() { monitor.locked { isEnough = true } }
 
-    private func complete(_ work: EventBatch, _ sink: inout ByteSink, _ rows: RowSummary, _ error: ToolError?) {
-        var counted = Counted(rows: rows, transactions: work.transactions)
+    private func complete(_ work: EventBatch, _ sink: inout ByteSink, _ counted: Counted, _ error: ToolError?) {
+        var counted = counted
         if let error {
             note(error, at: work.number)
             counted.transactions.removeAll { $0.lastOffset >= error.offset ?? 0 }
@@ -196,12 +203,12 @@ final class Pipeline: @unchecked Sendable {
 
     /// Writes the output of the batch whose turn it is, and of finished ones after it, and adds their counts.
     private func passOn(_ bytes: RawSpan, _ counted: Counted, of number: UInt64) {
-        pass(bytes, of: number)
+        pass(bytes, counted.marks, of: number)
         count(counted, of: number)
         var number = number
         while let next = advance() {
             number += 1
-            pass(next.sink.bytes, of: number)
+            pass(next.sink.bytes, next.counted.marks, of: number)
             count(next.counted, of: number)
             next.sink.removeAll(keeping: Printer.sinkBytes)
             next.counted = Counted()
@@ -232,9 +239,9 @@ final class Pipeline: @unchecked Sendable {
         }
     }
 
-    private func pass(_ bytes: RawSpan, of number: UInt64) {
-        guard bytes.byteCount > 0, !isPointless(number) else { return }
-        do throws(ToolError) { try output.write(bytes) } catch { note(error, at: number) }
+    private func pass(_ bytes: RawSpan, _ marks: [TriggerMarks.Mark], of number: UInt64) {
+        guard !isPointless(number) else { return }
+        do throws(ToolError) { try triggerChecks.write(bytes, marks, to: output) } catch { note(error, at: number) }
     }
 
     private func note(_ error: ToolError, at number: UInt64) {

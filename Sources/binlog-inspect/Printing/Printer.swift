@@ -49,6 +49,7 @@ struct Printer: ~Copyable {
     /// The number of lines up to now, if there is a limit.
     var lines: UInt64 = 0
 
+    let triggerMarks: TriggerMarks = TriggerMarks()
     /// SQL that the next statement needs, and that is printed with it.
     var pending = ByteSink(capacity: 1 << 10)
     /// The SQL that set the current state of the session; empty for the state in which rows are changed.
@@ -56,7 +57,6 @@ struct Printer: ~Copyable {
     /// The current settings of the session for keys and backslashes.
     var checks = SessionChecks()
     var zone: SessionZone
-    var triggerChecks: TriggerChecks = TriggerChecks()
     private(set) var isMariaDB = false
 
     /// The name of the file without its folder, as a JSON string.
@@ -104,12 +104,12 @@ struct Printer: ~Copyable {
     /// - Throws: ``ToolError`` if an event is damaged. Everything before it has been printed.
     mutating func print(_ work: EventBatch, in pipeline: Pipeline) throws(ToolError) {
         let number = work.number
-        sink.drain = { pipeline.write($0, of: number) }
+        sink.drain = { [triggerMarks] in pipeline.write($0, triggerMarks.removeAll(), of: number) }
         batch = (pipeline, number)
         defer { (sink.drain, batch) = (nil, nil) }
         enter(work.contextFile ?? work.file)
         details.removeAll()
-        triggerChecks.removeAll()
+        triggerMarks.beginBatch()
         // The context has the tables that are still needed.
         transaction.begin()
         let wasEnough = isEnough

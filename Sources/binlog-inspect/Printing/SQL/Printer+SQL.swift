@@ -127,7 +127,7 @@ extension Printer {
                     SessionChecks(
                         foreignKeys: !hasCascades && needsKeys && !rows.event.flags.contains(.noForeignKeyChecks),
                         uniqueKeys: !rows.event.flags.contains(.relaxedUniqueChecks), hasPlainBackslashes: sql.needsPlainBackslashes))
-                triggerChecks.append(for: table, rows.event.action.kind, to: &sink)
+                triggerMarks.add(rows.event.action.kind, of: table.name, sql, at: sink.count)
                 if sql.zoned == nil { returnToUTC() } else if options.writerZone == nil { sql.reportZone(options.notices) }
                 isPrepared = true
             }

@@ -30,7 +30,7 @@ extension Printer {
             return sink.append("# the start or rollback of a two-phase ALTER TABLE: only its commit has an effect\n")
         }
         lines += 1
-        if kind == .ddl { triggerChecks.removeAll() }
+        if kind == .ddl { triggerMarks.addDefinition() }
         if query.errorCode != 0 {
             sink.append("# failed with error ")
             sink.append(decimal: query.errorCode)

@@ -44,8 +44,8 @@ final class RedoTable {
     /// The JSON columns that statements write or compare.
     private let jsonColumns: [Int]
     private var hasReportedZone = false
-    /// Made when the first row is printed.
-    var triggerChecks: TriggerChecks.Table?
+    /// The last round of ``TriggerMarks`` that has had the table, and a bit for each kind of change in it.
+    var marked: (round: Int, kinds: Int) = (0, 0)
     /// Integer columns for which the binlog does not say whether they are unsigned.
     private let unsignedUnknown: [Int]
 
