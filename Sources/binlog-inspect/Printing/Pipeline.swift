@@ -125,7 +125,8 @@ final class Pipeline: @unchecked Sendable {
             }
             if work.isCutShort { report(printer.transaction.counts, endOf: work.number) }
             let marks = printer.triggerMarks.removeAll()
-            complete(work, &printer.sink, Counted(marks: marks, rows: printer.summary.takeChanges(), transactions: work.transactions), failure)
+            complete(
+                work, &printer.sink, Counted(marks: marks, rows: printer.summary.takeChanges(), transactions: work.transactions), failure)
         }
     }
 

@@ -102,11 +102,11 @@ final class DeferredTables: Sendable {
             if let event = statement.event {
                 stored.append(contentsOf: event)
             } else {
-                var file = try input.take() ?? ByteInput(path: series.path, expands: true)
-                _ = try file.skip(statement.offset - file.offset)
-                _ = try file.move(Int(statement.byteCount), into: &stored)
+                if input == nil { input = try ByteInput(path: series.path, expands: true) }
+                let distance = statement.offset - (input?.offset ?? 0)
+                _ = try input?.skip(distance)
+                _ = try input?.move(Int(statement.byteCount), into: &stored)
                 guard CRC32.checksum(of: stored.bytes) == statement.crc else { return false }
-                input = consume file
             }
             guard let query = try? QueryEvent(decoding: stored.bytes, checksum: series.checksum) else { continue }
             tables.take(query, isMariaDB: series.isMariaDB, at: statement.offset)
