@@ -40,7 +40,9 @@ struct DefinitionFeed {
         // Even for scripts, --redact needs to know the generated columns.
         let needsCreated = !options.print.isForScripts || redaction != nil && isWatching
         makeCreated = namesNoColumns || hasGaps || !needsCreated || schema != nil ? nil : { DeferredTables(rewrite: rewrite, hints: hints) }
-        guard schema != nil || options.print.tellsStory || options.print.redaction != nil else { return }
+        // Without a schema, later statements give CSV only the other names of a condition's columns.
+        let followsNames = options.print.followsRows || options.print.tellsStory && !options.print.rows.conditions.isEmpty
+        guard schema != nil || followsNames || options.print.redaction != nil else { return }
         guard !isWatching else {
             schema?.watch()
             if schema?.isLive == true, !options.follows, list.hasOnlyFiles { completeUntil = 0 }
@@ -78,7 +80,8 @@ struct DefinitionFeed {
         let isNext = file.bounds == nil ? isNextName : last.entry > 0 && last.entry == file.progress.last
         if !isNext || created == nil { created = makeCreated() }
         last = (name, 0)
-        return created?.begin(file.path) ?? .end
+        let isReadableTwice = !isWatching && file.archived == nil && InputKind.isReadableTwice(file.path)
+        return created?.begin(file.path, isReadableTwice: isReadableTwice) ?? .end
     }
 
     /// Ends the file that was begun last.
@@ -120,10 +123,11 @@ struct DefinitionFeed {
         _ event: RawSpan, _ checksum: ChecksumAlgorithm, _ header: EventHeader, _ walk: borrowing FileWalk, gtid: @autoclosure () -> String?
     ) throws(CodecError) -> [String] {
         let query = try QueryEvent(decoding: event, checksum: checksum)
-        let isMariaDB = ServerVersion(parsing: walk.description?.serverVersion ?? "").isMariaDB
+        let isMariaDB = walk.isMariaDB
         if isWatching { redaction?.follow(TableStatement(query, isMariaDB: isMariaDB)?.renamedColumns ?? []) }
         if TableStatement.mayConcernTables(query.query) {
-            created?.take(event, checksum: checksum, isMariaDB: isMariaDB, at: walk.reader.offset)
+            let isCompressed = header.type == .queryCompressed
+            created?.take(event, checksum: checksum, isMariaDB: isMariaDB, isCompressed: isCompressed, at: walk.reader.offset)
         }
         return schema?.take(query, isMariaDB: isMariaDB, at: walk.reader.offset, time: header.timestamp, gtid: gtid()) ?? []
     }

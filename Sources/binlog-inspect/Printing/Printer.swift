@@ -19,7 +19,7 @@ struct Printer: ~Copyable {
     /// Converts statements to UTF-8.
     var clientText = ClientText()
     var columns = EventText.Columns()
-    private var times = TimeWriter()
+    var times = TimeWriter()
     // These values are read from the options once, and not for every event: all threads share the objects in the options, which makes
     // access slow.
     /// Whether all rows and statements are printed.
@@ -41,9 +41,15 @@ struct Printer: ~Copyable {
     let followsRows: Bool
     let tellsStory: Bool
     var trail = RowTrail()
+    /// The batch that is being printed.
+    private(set) var batch: (pipeline: Pipeline, number: UInt64)?
+    /// The cells of CSV before the name of a column, and after its new value.
+    var csvHead: ByteSink = ByteSink(capacity: 1 << 10)
+    var csvTail: ByteSink = ByteSink(capacity: 1 << 10)
     /// The number of lines up to now, if there is a limit.
     var lines: UInt64 = 0
 
+    let triggerMarks: TriggerMarks = TriggerMarks()
     /// SQL that the next statement needs, and that is printed with it.
     var pending = ByteSink(capacity: 1 << 10)
     /// The SQL that set the current state of the session; empty for the state in which rows are changed.
@@ -51,7 +57,6 @@ struct Printer: ~Copyable {
     /// The current settings of the session for keys and backslashes.
     var checks = SessionChecks()
     var zone: SessionZone
-    var triggerChecks: TriggerChecks = TriggerChecks()
     private(set) var isMariaDB = false
     /// See ``ServerVersion/flagsReferences``.
     private(set) var flagsReferences: Bool = false
@@ -101,11 +106,12 @@ struct Printer: ~Copyable {
     /// - Throws: ``ToolError`` if an event is damaged. Everything before it has been printed.
     mutating func print(_ work: EventBatch, in pipeline: Pipeline) throws(ToolError) {
         let number = work.number
-        sink.drain = { pipeline.write($0, of: number) }
-        defer { sink.drain = nil }
+        sink.drain = { [triggerMarks] in pipeline.write($0, triggerMarks.removeAll(), of: number) }
+        batch = (pipeline, number)
+        defer { (sink.drain, batch) = (nil, nil) }
         enter(work.contextFile ?? work.file)
         details.removeAll()
-        triggerChecks.removeAll()
+        triggerMarks.beginBatch()
         // The context has the tables that are still needed.
         transaction.begin()
         let wasEnough = isEnough
@@ -277,7 +283,7 @@ struct Printer: ~Copyable {
             let load = try ExecuteLoadQueryEvent(decoding: event, checksum: checksum)
             transaction.charset = load.statement.clientCharset
             if let place { printStatement(load.statement, header, place) }
-        case _ where tellsStory && header.mayHideChanges: if let place { options.loss.record(header.type, in: path, at: place.offset) }
+        case _ where tellsStory && header.mayHideChanges: if let place { recordLoss(header.type, at: place) }
         default: if options.format == .sql { try takeForSQL(header, event, place, checksum) }
         }
         if transaction.offset == nil { transaction.offset = place?.offset }
@@ -346,6 +352,11 @@ struct Printer: ~Copyable {
 
     private static func isBegin(_ statement: RawSpan) -> Bool {
         if statement.spells("BEGIN") { return true }
+        // The first letter rules out most DDL.
+        switch statement.isEmpty ? " " : Unicode.Scalar(statement.byte(at: 0)) {
+        case "A", "C", "D", "a", "c", "d": return false
+        default: break
+        }
         let words = StatementWords(statement)
         return words.first == "BEGIN" || words.first == "START" || words.first == "XA" && (words[1] == "START" || words[1] == "BEGIN")
     }
@@ -425,7 +436,7 @@ struct Printer: ~Copyable {
     private mutating func takeLoss(
         _ header: EventHeader, _ event: RawSpan, _ place: Place, _ checksum: ChecksumAlgorithm
     ) throws(CodecError) {
-        if tellsStory { options.loss.record(header.type, in: path, at: place.offset) }
+        if tellsStory { recordLoss(header.type, at: place) }
         switch options.format {
         case .text, .sql: break
         case .json: try printLossInJSON(header, event, place, checksum)
