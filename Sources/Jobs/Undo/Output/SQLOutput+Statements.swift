@@ -93,7 +93,10 @@ extension SQLOutput {
     ) {
         let images = table.images
         var isPlain = images.isConditionPlain
-        for column in images.conditionFloats where isPlain { isPlain = !isBeyondFloat(column, before: false, rows, table) }
+        for column in images.conditionFloats where isPlain {
+            // A zero needs a second condition on its sign.
+            isPlain = rows.after(images.afterIndices[column]).floatingPoint != 0 && !isBeyondFloat(column, before: false, rows, table)
+        }
         guard !isPlain else { return writer.write(after: rows, as: .sql, labels: images.conditionLabels, into: &sink) }
         writeCondition(on: images.conditionColumns, images.conditionLabels, isFirst: true, rows, table, &writer, into: &sink)
     }

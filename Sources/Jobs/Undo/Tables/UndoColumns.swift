@@ -83,9 +83,9 @@ final class UndoColumns {
         let isFoundByKey: Bool
         /// The columns that are compared after a row was found by its key.
         let comparedColumns: [Int]
-        /// Whether the condition is the whole after image, with only a label before each value, unless ``FloatLimit`` applies.
+        /// Whether the condition is the whole after image, with only a label before each value, except for some values of ``conditionFloats``.
         let isConditionPlain: Bool
-        /// The FLOAT columns among the ``conditionColumns``.
+        /// The FLOAT and DOUBLE columns among the ``conditionColumns``.
         let conditionFloats: [Int]
 
         fileprivate init(_ event: RowsEvent, _ table: UndoColumns) {
@@ -111,7 +111,7 @@ final class UndoColumns {
             isConditionPlain =
                 !condition.isEmpty && condition == map.columns.indices.filter { after[$0] >= 0 }
                 && condition.allSatisfy { map.columns[$0].type != .json && endings[$0].isEmpty }
-            conditionFloats = condition.filter { map.columns[$0].type == .float }
+            conditionFloats = condition.filter { [.float, .double].contains(map.columns[$0].type) }
             conditionLabels = isFoundByKey ? parts.conditions.key : parts.conditions.whole
             // MySQL 5.7 and 8.0 find no row if the condition on a binary key is repeated. Only the text of a key needs a stricter one.
             comparedColumns = isFoundByKey && table.comparesAll ? known.filter { table.isText[$0] || !key.contains($0) } : []
