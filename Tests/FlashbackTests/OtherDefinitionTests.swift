@@ -28,6 +28,14 @@ import Testing
         return undo
     }
 
+    private static func log(_ statements: [String]) throws -> DefinitionLog {
+        let folder = try TemporaryFolder()
+        defer { withExtendedLifetime(folder) {} }
+        var empty = DefinitionLog()
+        empty.sieve = DefinitionSieve(selecting: try engine().rows)
+        return DefinitionWalk.read([.file(try folder.write(script(statements).bytes))], into: empty, meter: nil).log
+    }
+
     @Test(
         "a statement is isolated only if it certainly concerns one table or database",
         arguments: [
@@ -74,13 +82,24 @@ import Testing
         #expect(history.hasChanged(database: "shop", table: "b", since: 0) != statement.hasPrefix("ALTER"))
     }
 
+    @Test(
+        "skipped statements are needed only after one that may connect a selected table with another table",
+        arguments: [
+            ("TRUNCATE a", false),
+            ("ALTER TABLE a ADD CONSTRAINT f FOREIGN KEY (id) REFERENCES b (id), COMMENT 'like a table'", false),
+            ("RENAME TABLE b TO c", false),
+            ("CREATE TRIGGER t AFTER INSERT ON b FOR EACH ROW INSERT INTO c SET id=1", false),
+            ("CREATE TABLE a LIKE b", true),
+            ("ALTER TABLE b EXCHANGE PARTITION p WITH TABLE a", true),
+            ("CREATE TRIGGER t AFTER INSERT ON b FOR EACH ROW INSERT INTO a SET id=1", true),
+        ])
+    func connection(statement: String, isConnected: Bool) throws {
+        #expect(try Self.log(["CREATE TABLE b (id INT)", statement]).lacksStatements == isConnected)
+    }
+
     @Test("dropping a table whose CREATE TABLE was skipped loses no foreign key", arguments: ["b", "older"])
     func drop(table: String) throws {
-        let folder = try TemporaryFolder()
-        let path = try folder.write(Self.script(["CREATE TABLE b (id INT)", "DROP TABLE \(table)"]).bytes)
-        var empty = DefinitionLog()
-        empty.sieve = DefinitionSieve(selecting: try Self.engine().rows)
-        let log = DefinitionWalk.read([.file(path)], into: empty, meter: nil).log
+        let log = try Self.log(["CREATE TABLE b (id INT)", "DROP TABLE \(table)"])
         #expect(!log.lacksStatements)
         #expect((log.foreignKeys.lostTable == nil) == (table == "b"))
     }

@@ -76,7 +76,7 @@ package struct DefinitionLog: Sendable {
             return true
         }
         let statement = TableStatement(orRebuild: query, isMariaDB: isMariaDB)
-        if isolated == nil, let statement { sieve?.take(statement) }
+        if isolated == nil, let statement { sieve?.take(statement, of: query) }
         if ignoresNewCopies, let statement, ["CREATE", "DROP"].contains(StatementWords(query.query).first),
             (statement.tables.map(\.database) + statement.databases).contains(where: rewrite.isNewName)
         {
@@ -90,7 +90,10 @@ package struct DefinitionLog: Sendable {
             foreignKeys = keys
         }
         guard let statement else {
-            if let trigger = CopyTrigger(query, isMariaDB: isMariaDB) { take(trigger) }
+            if let trigger = CopyTrigger(query, isMariaDB: isMariaDB) {
+                sieve?.take(trigger: query)
+                take(trigger)
+            }
             return false
         }
         take(renamed(statement), at: offset, gtid: gtid())
@@ -109,10 +112,7 @@ package struct DefinitionLog: Sendable {
     }
 
     /// - Parameter trigger: has the old names of databases.
-    mutating func take(_ trigger: CopyTrigger) {
-        sieve?.takeTrigger()
-        history.add(trigger.renamingDatabases(newName))
-    }
+    mutating func take(_ trigger: CopyTrigger) { history.add(trigger.renamingDatabases(newName)) }
 
     /// Takes a TABLE_MAP that is after the last statement. It may show that an online schema change copies rows.
     ///

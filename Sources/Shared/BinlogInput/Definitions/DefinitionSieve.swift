@@ -37,10 +37,24 @@ package struct DefinitionSieve: Sendable {
     }
 
     /// Takes a statement that is not isolated.
-    mutating func take(_ statement: TableStatement) {
-        if statement.tables.contains(where: { rows.mayInclude(database: $0.database, table: $0.table) }) { isConnected = true }
+    mutating func take(_ statement: TableStatement, of query: borrowing QueryEvent) {
+        let areSelected = statement.tables.map { rows.mayInclude(database: $0.database, table: $0.table) }
+        guard areSelected.contains(true) else { return }
+        // The tables of a CREATE TABLE do not include the one after LIKE.
+        if areSelected.contains(false) || Self.names(in: query).contains(where: { $0.table.inLowercase == "like" }) { isConnected = true }
     }
 
-    /// Takes a ``CopyTrigger``.
-    mutating func takeTrigger() { isConnected = true }
+    /// Takes the statement of a ``CopyTrigger``. A table without a database may be in any database that the statement names.
+    mutating func take(trigger query: borrowing QueryEvent) {
+        let names = Self.names(in: query)
+        for database in Set(names.map(\.database) + [query.database.string]) {
+            if names.contains(where: { rows.mayInclude(database: database, table: $0.table) }) { isConnected = true }
+        }
+    }
+
+    private static func names(in query: borrowing QueryEvent) -> [QueryEvent.Name] {
+        var names: [QueryEvent.Name] = []
+        query.forEachName { names.append($0) }
+        return names
+    }
 }
