@@ -1,3 +1,4 @@
+import Common
 import Foundation
 import KingbusBinlog
 import TestSupport
@@ -134,6 +135,19 @@ func orders(in path: String) throws -> [String] {
         for other in [Corpus.path(Self.mysql), files[0]] {
             #expect(!Self.read([files[1], other]).errors.contains { $0.code == .incomplete })
         }
+    }
+
+    @Test func `the files of a clone, and of a copy that begins at a GTID, need not list all earlier transactions`() throws {
+        let (folder, envelope) = (try TemporaryFolder(), EventEnvelope.sample)
+        func file(after numbers: String, with number: UInt64) throws -> String {
+            var bytes = BinlogMagic.plain + envelope.format("9.7.4", checksum: ChecksumAlgorithm.crc32)
+            bytes += envelope.event(.previousGTIDs, try GTIDSet(parsing: "\(SourceID.sample):\(numbers)").encoded())
+            return try folder.write(bytes + envelope.gtid(number) + envelope.query("BEGIN") + envelope.commit, "\(numbers)+\(number)")
+        }
+        let (clone, copy) = (try file(after: "11-20", with: 21), try file(after: "1-9", with: 21))
+        #expect(Self.read([clone, try file(after: "11-22", with: 23)]).errors.map(\.code) == [.incomplete])
+        #expect(Self.read([clone, try file(after: "11-21", with: 22)]).errors == [])
+        #expect(Self.read([copy, try file(after: "1-21", with: 22)]).errors == [])
     }
 
     @Test func `without GTIDs of MySQL, the names of one server's files show a missing one`() throws {

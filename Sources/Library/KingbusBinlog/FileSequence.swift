@@ -17,15 +17,14 @@ struct FileSequence {
     private var executed: GTIDSet = GTIDSet()
     /// The place of the current file's PREVIOUS_GTIDS. A relay log may have its source's, too.
     private var listOffset: UInt64 = 0
-    /// Whether no transaction with a GTID was taken yet.
-    private var isFirst: Bool = true
+    /// The GTIDs up to the first one that was read. A copy that was made by GTIDs lacks the earlier transactions of its first file.
+    private var earlier: GTIDSet = GTIDSet()
 
     /// Takes a complete transaction.
     mutating func take(_ gtid: GTID?) {
         guard let gtid else { return executed = GTIDSet() }
-        // A copy that was made by GTIDs lacks the earlier transactions of its first file.
-        if isFirst { executed.insert(source: gtid.source, tag: gtid.tag, range: 1...gtid.number) } else { executed.insert(gtid) }
-        isFirst = false
+        if earlier.isEmpty { earlier.insert(source: gtid.source, tag: gtid.tag, range: 1...gtid.number) }
+        executed.insert(gtid)
     }
 
     /// Takes the current event, which is outside of a transaction.
@@ -46,7 +45,7 @@ struct FileSequence {
             try PreviousGTIDsEvent(decoding: event, checksum: events.checksum).gtidSet()
         }
         defer { executed = previous }
-        guard !executed.isEmpty, executed != previous, executed.isSubset(of: previous) else { return nil }
-        return "those with \(previous.subtracting(executed))"
+        let missing = previous.subtracting(executed).subtracting(earlier)
+        return executed.isEmpty || missing.isEmpty || !executed.isSubset(of: previous) ? nil : "those with \(missing)"
     }
 }
