@@ -56,6 +56,14 @@ import Testing
         #expect(try !stops(.delete, isFlagged: isFlagged, options: ["--type", "insert,update,delete"]))
     }
 
+    @Test("with a condition, the change of a selected parent ends the script, too", arguments: [true, false])
+    func condition(isFlagged: Bool) throws {
+        let options = ["--table", "other.parent", "--where", "k=1"]
+        let found = try [Change.delete, .key, .value].map { try stops($0, isFlagged: isFlagged, options: options) }
+        #expect(found == [isFlagged, isFlagged, false])
+        #expect(try !stops(.delete, isFlagged: isFlagged, options: ["--table", "other.parent"]))
+    }
+
     @Test("a replica's binlog does not rule out a foreign key")
     func replica() throws {
         #expect(try [Change.delete, .key, .value].map { try stops($0, origin: 2) } == [true, true, false])

@@ -138,11 +138,15 @@ extension Printer {
 
     /// Without a schema, any selected table may be a child, even one of another database. See ``mayCascade(from:_:)``.
     private func possibleCascades(from table: TableMapEvent, _ printing: TablePrinting) -> [TablePrinting.Cascade] {
-        guard options.rows.changes.isEmpty, !printing.isWanted || options.rows.conditions.isEmpty else { return [] }
+        let rows = options.rows
+        let isWhole = printing.isWanted && rows.conditions.isEmpty
+        // MySQL's flag does not show whether the only selected table is its own child, which few tables are.
+        let isAlone = printing.isWanted && !isMariaDB && rows.tables.count == 1 && rows.tables[0].plainName != nil
+        guard rows.changes.isEmpty, isWhole || !isAlone else { return [] }
         printing.isKnownParent = table.hasReferencedFlag
         let note = "a change to \(table.printedName) may have cascaded to a selected table; add --schema to check that"
         // Nearly all keys reference the primary key. If each omitted UPDATE counted, nearly every script would end early.
-        let isAnyColumn = printing.isWanted && (table.hasReferencedFlag || isMariaDB)
+        let isAnyColumn = isWhole && (table.hasReferencedFlag || isMariaDB)
         return [TablePrinting.Cascade(isOnDelete: true, columns: isAnyColumn ? Array(table.columns.indices) : printing.key, note: note)]
     }
 
