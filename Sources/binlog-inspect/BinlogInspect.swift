@@ -42,7 +42,7 @@ struct BinlogInspect: ParsableCommand {
               binlog-inspect --format transactions --since -15m --table shop.items --changed price binlog.000012
               binlog-inspect --format summary binlog.0000*
               binlog-inspect --history shop.orders --where 'id=42' ./kingbus-data
-              binlog-inspect --format csv --table shop.staff --changed wage --redact iban binlog.0000*
+              binlog-inspect --format csv --table shop.staff --changed wage --redact iban --schema mysql://reader@db1 binlog.0000*
               binlog-inspect --verify ./kingbus-data > /dev/null && echo intact
               binlog-inspect --since -2h --key-file archive.key s3://logs/shop
               ssh db1 cat /var/lib/mysql/binlog.000012 | binlog-inspect --limit 20 -
@@ -113,8 +113,8 @@ struct BinlogInspect: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             "Mask the values of these columns (comma-separated), the columns that are generated from them, and all values in statements "
-                + "that change rows. No row is printed until each name has matched a column. --redact passwords masks only the statement "
-                + "values. May be repeated.",
+                + "that change rows. Without its definition, the whole table is masked. No row is printed until each name "
+                + "has matched a column. --redact passwords masks only the statement values. May be repeated.",
             valueName: "columns"))
     var redact: [String] = []
 
