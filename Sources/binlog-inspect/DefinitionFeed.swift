@@ -20,7 +20,7 @@ struct DefinitionFeed {
     private(set) var servers: [String: ServerSurvey] = [:]
     /// The last file, and the index of its last log entry; 0 if it has no entries.
     private var last: (name: NumberedName?, entry: UInt64) = (nil, 0)
-    /// The second since 1970 up to which the inputs have all statements; nil if their end need not be compared with the schema's server.
+    /// The second since 1970 up to which the inputs have all statements; nil if their end need not be compared with the schema.
     private var completeUntil: UInt32?
     /// The maximum number of bytes to search in the files after the inputs. The user waits for the first line during this search, and a
     /// folder may have hundreds of gigabytes of such files.
@@ -45,7 +45,7 @@ struct DefinitionFeed {
         guard schema != nil || followsNames || options.print.redaction != nil else { return }
         guard !isWatching else {
             schema?.watch()
-            if schema?.isLive == true, !options.follows, list.hasOnlyFiles { completeUntil = 0 }
+            if schema != nil, !options.follows, list.hasOnlyFiles { completeUntil = 0 }
             return
         }
         let meter =
@@ -98,8 +98,13 @@ struct DefinitionFeed {
 
     /// Call it after everything is printed.
     ///
-    /// - Throws: if the inputs were read only once, and the schema's server has altered a printed table after them.
-    func checkEnd() throws(ToolError) { if let completeUntil { try schema?.checkWatched(endingAt: completeUntil) } }
+    /// - Parameter gaps: nil if the last file was not read to its end.
+    /// - Throws: if the inputs were read only once, and the schema's server has altered a printed table after them, or its dump is newer.
+    func checkEnd(_ gaps: InputGaps?) throws(ToolError) {
+        guard let completeUntil else { return }
+        try schema?.checkWatched(endingAt: completeUntil)
+        if let gaps { try schema?.checkWatchedDump(endingAt: completeUntil, gaps) }
+    }
 
     /// Takes the QUERY event that the reader is at, compressed or not.
     ///

@@ -24,6 +24,8 @@ struct Inspection: ~Copyable {
     private var definitions: DefinitionFeed?
     private let inputs: InputList
     private var limits: InputLimits
+    /// Whether the last file was read to its end.
+    private var isAtFileEnd: Bool = false
     /// Whether whole transactions are taken without looking at their GTIDs and times.
     private let takesAll: Bool
     /// Whether there is a filter for transactions, or their GTIDs are recorded.
@@ -63,6 +65,7 @@ struct Inspection: ~Copyable {
         // The files of one server have no gaps but missing files.
         selectsSome =
             options.asks || options.needsCompleteInputs || options.verify || inputs.mayOverlap || !inputs.hasOnlyFiles
+            || options.print.schema?.hasGTIDs == true && !inputs.all.allSatisfy(InputKind.isReadableTwice)
         takesAll = !selectsSome && options.print.format != .summary
         if selectsSome { matches.coverage = Coverage(mayOverlap: inputs.mayOverlap) }
         matches.gaps.comparesGTIDs = selectsSome
@@ -108,7 +111,7 @@ struct Inspection: ~Copyable {
         if let failure = end.failure ?? failure { throw failure }
         // If --limit ended the printing, not everything was read.
         guard end.isComplete else { return }
-        try definitions?.checkEnd()
+        try definitions?.checkEnd(isAtFileEnd ? matches.gaps : nil)
         let hasPeriod = options.filter.since != nil || options.filter.until != nil
         limits.finish(matches.coverage)
         if options.asks || inputs.mayOverlap, options.startPosition == 0, let summary = matches.coverage.flatMap(InputLimits.summary) {
@@ -332,6 +335,7 @@ struct Inspection: ~Copyable {
     private mutating func enterFormat(_ header: EventHeader, _ walk: borrowing FileWalk) {
         let file = writer.file
         limits.begin(file: file.path, at: header.timestamp)
+        isAtFileEnd = false
         if walk.eventCount == 1 {
             isClosed = header.flags.isDisjoint(with: [.binlogInUse, .relayLog]) && InputKind(of: file.path) != .server
         }
@@ -377,6 +381,7 @@ struct Inspection: ~Copyable {
             throw walk.reader.damage("the file ends inside Raft log entry \(entry.header.index)")
         }
         if walk.eventCount == 0 { throw walk.reader.damage("the file ends before its FORMAT_DESCRIPTION event") }
+        isAtFileEnd = true
         split = walk.splitTransaction
         if split == nil, let unfinished = walk.openTransaction { noteUnfinished("the file ends inside \(unfinished)", walk) }
         if isClosed, walk.entry == nil, let lastEvent {

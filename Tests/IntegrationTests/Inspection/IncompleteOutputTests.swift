@@ -46,6 +46,17 @@ import Testing
         #expect(result.status == .code(0) && result.text.contains("'later'"), "\(result.errors)")
     }
 
+    @Test("a pipe fails if its columns were named by a newer dump", arguments: ["text", "sql"], [5, 6])
+    func laterDump(format: String, lastNumber: Int) async throws {
+        var log = ScriptedLog()
+        log.add(.gtid, [0] + SourceID.sample.bytes + [5, 0, 0, 0, 0, 0, 0, 0])
+        log.insert(["a": "value"], isNamed: false)
+        let dump = "SET @@GLOBAL.GTID_PURGED='\(SourceID.sample):1-\(lastNumber)';\nCREATE TABLE d.t (a LONGTEXT);"
+        let result = try await log.inspect(["--format", format], isPiped: true, schema: dump)
+        #expect(result.status == .code(lastNumber == 5 ? 0 : 1), "\(result.errors)")
+        #expect(result.errors.contains("the dump is newer than the input") == (lastNumber == 6))
+    }
+
     @Test("a stop inside a transaction rolls it back")
     func rollsBack() async throws {
         var log = ScriptedLog()

@@ -41,7 +41,7 @@ package struct InputGaps {
     /// The gaps since the last transaction. The next one shows when they end. If it has a GTID, a gap without missing GTIDs is none.
     private var pending: [(gap: InputGap, lacksNoGTID: Bool)] = []
     /// The transactions in the files, and those that the files list as executed before them.
-    private var known: GTIDSet = GTIDSet()
+    private(set) var known: GTIDSet = GTIDSet()
     private var hasAnonymous: Bool = false
     /// The latest commit, in microseconds since 1970.
     private var latest: UInt64 = 0
@@ -54,7 +54,7 @@ package struct InputGaps {
     /// The gap that may be before the current file, and whether it is the last one in ``pending``; nil if the file is not checked.
     private var opening: (gap: InputGap, isPending: Bool)?
     /// Whether the last event of the current file names the next file. A relay log has such events in other places, too.
-    private var namesNext: Bool = false
+    private(set) var namesNext: Bool = false
     private var uncheckedFileCount: Int = 0
 
     package init() {}

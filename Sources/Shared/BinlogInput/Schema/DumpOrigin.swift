@@ -25,18 +25,35 @@ struct DumpOrigin {
         }
     }
 
-    /// The part of the binlog before the dump that a walk has not read; nil if the dump does not prove that there is one. A dump that is
-    /// older than the end of the inputs does not depend on later files.
-    ///
-    /// - Parameter gap: why the walk lacks files; nil if it knows of none.
-    func unread(after walk: DefinitionWalk, gap: String?) -> UnreadLog? {
-        guard let gtids, let reach = walk.reach, !reach.selected.isEmpty, !gtids.intersection(reach.gtids).isEmpty else {
-            guard let gap, let earliestTime, earliestTime > walk.latestTime else { return nil }
-            return UnreadLog(reason: gap)
+    /// What was read of a binlog.
+    struct Extent {
+        /// The transactions that were read; empty without GTIDs.
+        var read: GTIDSet
+        /// These, and those that the files list as executed before them.
+        var known: GTIDSet
+        /// The transactions that are missing between the files.
+        var skipped: GTIDSet = GTIDSet()
+        /// The time of the latest event, in seconds since 1970.
+        var latestTime: UInt32
+        /// Why files are missing; nil if no event shows that.
+        var gap: String?
+    }
+
+    /// The part of the binlog before the dump that was not read; nil if the dump does not prove that there is one. A dump that is older
+    /// than the end of the inputs does not depend on later files.
+    func unread(after extent: Extent) -> UnreadLog? {
+        if let gtids, !extent.read.isEmpty, !gtids.intersection(extent.known).isEmpty {
+            let skipped = gtids.intersection(extent.skipped).subtracting(extent.known)
+            // The files of a cloned or restored server do not list the transactions from before that.
+            let missing = gtids.subtracting(extent.known).subtracting(gtids.holes(in: extent.known)).union(skipped)
+            // The older dump of a replica may have errant transactions.
+            guard !missing.isEmpty, extent.read.isSubset(of: gtids) || !skipped.isEmpty else { return nil }
+            // A source that the files do not name may be a later primary, or one from before the clone. Only the time can decide that.
+            if !skipped.isEmpty || missing.entries.contains(where: { extent.known.lastNumber(source: $0.source, tag: $0.tag) != nil }) {
+                return UnreadLog(reason: extent.gap ?? "the inputs lack \(TransactionMatches.text(missing))")
+            }
         }
-        let missing = gtids.subtracting(reach.gtids)
-        // The older dump of a replica may have errant transactions.
-        guard !missing.isEmpty, reach.selected.isSubset(of: gtids) || !missing.intersection(reach.skipped).isEmpty else { return nil }
-        return UnreadLog(reason: gap ?? "the inputs lack \(TransactionMatches.text(missing))")
+        guard let gap = extent.gap, let earliestTime, earliestTime > extent.latestTime else { return nil }
+        return UnreadLog(reason: gap)
     }
 }

@@ -39,7 +39,7 @@ extension SchemaStore {
         _ sources: [DefinitionWalk.Source], selecting rows: RowFilter = RowFilter(), maxLaterBytes: UInt64 = .max,
         meter: ProgressMeter?, logLine: @escaping (String) -> Void
     ) {
-        let reach = server == nil && origin?.gtids == nil ? nil : LogReach(selecting: TransactionFilter())
+        let reach = server == nil && !hasGTIDs ? nil : LogReach(selecting: TransactionFilter())
         var walk = DefinitionWalk(log: firstLog, maxLaterBytes: maxLaterBytes, reach: reach, meter: meter)
         walk.read(sources)
         walk.read(after: sources)
@@ -50,7 +50,10 @@ extension SchemaStore {
             }
         } else {
             let gap = walk.end().gap
-            unread = origin?.unread(after: walk, gap: gap)
+            let reach = walk.reach ?? LogReach(selecting: TransactionFilter())
+            unread = origin?.unread(
+                after: DumpOrigin.Extent(
+                    read: reach.selected, known: reach.gtids, skipped: reach.skipped, latestTime: walk.latestTime, gap: gap))
             if let gap, unread == nil {
                 logLine(
                     "\(gap): if tables were altered there, values may get the wrong columns; put that binlog file in the input's directory")

@@ -23,6 +23,9 @@ extension SchemaStore {
     /// Whether the schema's server has executed statements after the inputs that are not known.
     package var lacksLaterStatements: Bool { unread != nil }
 
+    /// Whether the schema is a dump that lists the GTIDs of its server.
+    package var hasGTIDs: Bool { origin?.gtids != nil }
+
     /// Continues a walk in the binlog of the schema's server.
     ///
     /// - Parameter rows: selects the tables that matter.
@@ -71,6 +74,24 @@ extension SchemaStore {
             hint: "save the input in a file, or specify an SQL dump from the time of the input with --schema")
     }
 
+    /// Like ``checkWatched(endingAt:)``, for a dump.
+    ///
+    /// - Parameter gaps: has taken the whole log, and each transaction if the dump ``hasGTIDs``.
+    /// - Throws: if a table got its column names from a dump that is newer than the log.
+    package func checkWatchedDump(endingAt end: UInt32, _ gaps: InputGaps) throws(ToolError) {
+        let gap = gaps.namesNext ? "the next binlog file is missing" : nil
+        guard let unread = origin?.unread(after: DumpOrigin.Extent(read: gaps.known, known: gaps.known, latestTime: end, gap: gap)),
+            let watched = monitor.locked({ watched }), watched.isIncomplete || !watched.namelessTables.isEmpty
+        else { return }
+        throw ToolError(
+            .failure, file: "--schema", "the dump is newer than the input (\(unread.reason)), so the printed columns may be wrong",
+            hint: Self.adviceForLaterDump)
+    }
+
+    private static let adviceForLaterDump: String =
+        "add the later binlog files, or use --schema URL or a dump from the time of the inputs; if no table was altered, delete "
+        + "GTID_PURGED and \"Dump completed\" from the dump"
+
     private func rewritten(_ name: TableName) -> TableName {
         tables[Name(database: name.database, table: name.table)] != nil
             ? name : TableName(database: rewrite.newName(of: name.database) ?? name.database, table: name.table)
@@ -81,8 +102,7 @@ extension SchemaStore {
         let name = TableName(database: table.database, table: table.name)
         guard let unread, !unread.spares(name), !isSameInFormer(table) else { return nil }
         guard isLive else {
-            return "it may have been altered between the inputs and this later dump (\(unread.reason)); add the later binlog files, or use "
-                + "--schema URL or an older dump; if no table was altered, delete GTID_PURGED and \"Dump completed\" from the dump"
+            return "it may have been altered between the inputs and this later dump (\(unread.reason)); \(Self.adviceForLaterDump)"
         }
         return "it may have been altered after the inputs, and the server's later binlog was not read (\(unread.reason)); add the later "
             + "binlog files, or specify an SQL dump from the time of the inputs with --schema"
