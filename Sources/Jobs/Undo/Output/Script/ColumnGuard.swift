@@ -82,10 +82,7 @@ struct ColumnGuard {
         case .tinyBlob, .blob, .mediumBlob, .longBlob, .blobCompressed:
             conditions.append("CHARACTER_OCTET_LENGTH>=POW(256,\(column.metadata))-1")
         case .enumeration, .set:
-            conditions += column.labelTexts.map { label in
-                let shown = label.replacing("\\", with: "\\\\").replacing("'", with: "''")
-                return "LOCATE(\(ScriptGuards.literal("'\(shown)'")),COLUMN_TYPE)"
-            }
+            conditions += column.labelTexts.map { "LOCATE(\(ScriptGuards.literal(shown(label: $0))),COLUMN_TYPE)" }
         default: break
         }
         if column.charset != .unknown, column.charset != .binary {
@@ -94,6 +91,13 @@ struct ColumnGuard {
             conditions.append("(CHARACTER_SET_NAME IN (\(ScriptGuards.list(names)))) IS NOT FALSE")
         }
         return conditions
+    }
+
+    private static let escapes: [Unicode.Scalar: String] = ["\\": "\\\\", "'": "''", "\n": "\\n", "\r": "\\r", "\0": "\\0"]
+
+    /// A label as COLUMN_TYPE shows it. That column has no characters beyond U+FFFF, and a server refuses to compare it with one.
+    private static func shown(label: String) -> String {
+        "'\(label.unicodeScalars.map { escapes[$0] ?? ($0.value > 0xffff ? "?" : String($0)) }.joined())'"
     }
 
     private static func length(of column: TableMapEvent.Column) -> [String] {
