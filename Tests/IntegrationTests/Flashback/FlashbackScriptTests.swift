@@ -409,6 +409,16 @@ private struct ScriptBench {
         try await undo("\(keyed); INSERT INTO c VALUES (3, 1)", few)
         try await undo(keyed, few, later: "INSERT INTO c VALUES (3, 2)", stop: stop)
         try await undo(keyed, few, later: "INSERT INTO c VALUES (3, 2)", options: ["--ignore-cascades"], rows: "1;3 2")
+        let texts = tables("VARCHAR(9)", "PRIMARY KEY (id),")
+        for table in [keyed, texts] { try await undo("\(table); INSERT INTO c VALUES (3, 1)", load) }
+        let moved = "SET foreign_key_checks=0; UPDATE c SET p=IF(id=3, 2, 7); INSERT INTO t VALUES (2)"
+        let older = "\(keyed); INSERT INTO c VALUES (3, 1), (4, 1)"
+        try await undo(older, moved)
+        try await undo(older, moved, later: "UPDATE c SET p=2", stop: stop)
+        // These rows are too many for a list.
+        let many = load.replacing("(2, 2), ", with: (1000...6000).map { "(\($0), 2), " }.joined())
+        try await undo(texts, many)
+        try await undo(texts, many, later: "INSERT INTO c VALUES (3, 2)", stop: stop)
         // A second load has replaced the rows of the first one.
         try await undo("\(keyed); \(load)", "SET foreign_key_checks=0; DELETE FROM c; DELETE FROM t WHERE id=2; \(load)")
     }

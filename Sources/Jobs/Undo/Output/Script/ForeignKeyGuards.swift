@@ -196,7 +196,8 @@ struct ForeignKeyGuards: Sendable {
     /// An expression for ``ownRows`` with the entry of one more table. See ``OwnRows/maxCount``.
     private static func entry(of table: TableName, _ condition: String, maxCount: Int?) -> String {
         let (name, text) = (ScriptGuards.literal("\(table.database).\(table.table)"), ScriptGuards.literal(condition))
-        let added = "CONCAT(\(ownRows),';',HEX(\(name)),'=',HEX(\(text)))"
+        // A text that is too long becomes NULL, which would disable all checks.
+        let added = "IFNULL(CONCAT(\(ownRows),';',HEX(\(name)),'=',HEX(\(text))),\(ownRows))"
         return maxCount.map { "IF((SELECT 1 FROM \(table.quoted) WHERE \(condition) LIMIT \($0),1),\(ownRows),\n  \(added))" } ?? added
     }
 

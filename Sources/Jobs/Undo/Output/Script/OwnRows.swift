@@ -8,6 +8,9 @@ import Common
 struct OwnRows {
     /// Each query for child rows repeats them.
     private static let maxRanges = 64
+    private static let maxListBytes = 64 << 10
+    /// The conditions of all tables share one variable, which `max_allowed_packet` limits.
+    private static let maxBytesOfAllLists = 512 << 10
 
     /// The first column of the primary key, if all its values are integers that no UPDATE has changed.
     private var keyName: String?
@@ -15,6 +18,8 @@ struct OwnRows {
     private var bounds: ClosedRange<Int>?
     /// All its values; nil if they are too scattered, or if the key has more columns.
     private var keys: RangeSet<Int>?
+    /// A condition for each row, with OR between them; nil if they are too many or not needed, or if the table has no key.
+    private var list: [UInt8]? = []
     /// How many rows the script has deleted and not restored: up to the current event, and at most.
     private var removed: (now: Int, most: Int) = (0, 0)
 
@@ -23,15 +28,19 @@ struct OwnRows {
         keys = map.primaryKey.count == 1 ? RangeSet() : nil
     }
 
+    /// Whether ``keys`` has all rows.
+    private var hasAllKeys: Bool { keyName != nil && keys?.isEmpty == false }
+
     /// The condition that selects the rows, if ``maxCount`` allows that.
     var condition: String {
+        if let list, !list.isEmpty { return String(decoding: list, as: UTF8.self) }
         guard let keyName, let bounds else { return "1" }
         let ranges = keys?.ranges.map { $0.lowerBound...$0.upperBound - 1 } ?? [bounds]
         return ranges.map { "\(SQLText.identifier(keyName)) BETWEEN \($0.lowerBound) AND \($0.upperBound)" }.joined(separator: " OR ")
     }
 
     /// Nil if ``condition`` selects no other rows. Otherwise that is true if it selects at most so many: the script deletes them all.
-    var maxCount: Int? { keyName != nil && keys?.isEmpty == false ? nil : removed.most }
+    var maxCount: Int? { hasAllKeys || list?.isEmpty == false ? nil : removed.most }
 
     /// - Returns: See ``ScriptSurvey/ownRows``.
     static func find(in plan: Plan, _ survey: ScriptSurvey, _ engine: UndoEngine) throws(ToolError) -> [TableName: OwnRows] {
@@ -41,7 +50,38 @@ struct OwnRows {
         }
         var found: [TableName: OwnRows] = [:]
         try engine.walk(plan, Output(tables: tables) { found = $0 })
+        var listedBytes = 0
+        for (name, rows) in found.sorted(by: { $0.key < $1.key }) {
+            let isNeeded = !rows.hasAllKeys || tables[name]?.kinds.contains(.update) == true
+            if isNeeded, let count = rows.list?.count, listedBytes + count <= maxBytesOfAllLists {
+                listedBytes += count
+            } else {
+                found[name]?.list = nil
+            }
+        }
         return found
+    }
+
+    /// Adds the rows of an event to ``list``. An updated row must have all values of one of its images, because the application may have
+    /// given it another parent since.
+    private mutating func addToList(_ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable) throws(CodecError) {
+        guard table.isFoundByKey, let listed = list?.count else { return list = nil }
+        let compared = plan.event.action.kind == .update ? table.comparedColumns : []
+        let images = (plan.event.hasBefore ? [true] : []) + (plan.event.hasAfter ? [false] : [])
+        var writer = ValueWriter()
+        var sink = ByteSink(capacity: 1 << 10)
+        var rows = try RowReader(event, event: plan.event, plan: plan.plan)
+        while try rows.next() {
+            for isBefore in images {
+                if listed + sink.count > 0 { sink.append(" OR ") }
+                SQLOutput.writeCondition(
+                    on: table.conditionColumns, table.conditionLabels, isFirst: true, before: isBefore, rows, table, &writer, into: &sink)
+                SQLOutput.writeCondition(
+                    on: compared, table.comparedLabels, isFirst: false, before: isBefore, rows, table, &writer, into: &sink)
+            }
+            guard listed + sink.count <= Self.maxListBytes else { return list = nil }
+        }
+        list?.append(contentsOf: sink.unsafeBytes)
     }
 
     /// Takes an INSERT or a DELETE. The events must come from the last to the first.
@@ -74,10 +114,11 @@ struct OwnRows {
     private struct Output: ReversedOutput {
         let tables: [TableName: ScriptSurvey.Table]
         var found: [TableName: OwnRows] = [:]
+        var sql = UndoTableCache(comparesAll: true)
         let deliver: ([TableName: OwnRows]) -> Void
 
         static var takesTables: Bool { false }
-        func enter(_ format: FileFormat) {}
+        mutating func enter(_ format: FileFormat) { sql.removeAll() }
         func beginStatement() {}
         func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
         func makeRoom() {}
@@ -87,8 +128,11 @@ struct OwnRows {
 
         mutating func undo(_ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
             let name = TableName(plan.plan.table)
-            guard plan.event.action.kind != .update, let table = tables[name] else { return }
-            try found[name, default: OwnRows(plan.plan.table, table)].record(event, plan)
+            guard let table = tables[name] else { return }
+            var rows = found.removeValue(forKey: name) ?? OwnRows(plan.plan.table, table)
+            if rows.list != nil { try rows.addToList(event, plan, sql.table(plan)) }
+            if plan.event.action.kind != .update { try rows.record(event, plan) }
+            found[name] = rows
         }
     }
 }
