@@ -249,7 +249,8 @@ private struct ScriptBench {
             "CREATE TABLE t (id INT PRIMARY KEY, s TEXT, e ENUM('a','b''é','👍\\nx'), n INT, m INT, g INT AS (id+1)); "
             + "INSERT INTO t (id, s, e, n) VALUES (1, REPEAT('ж', 300), 2, -1)"
         try await undo(table, "DELETE FROM t")
-        try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY s LONGTEXT, MODIFY e ENUM('c','a','b''é','👍\\nx'), MODIFY n BIGINT")
+        try await undo(
+            table, "DELETE FROM t", later: "ALTER TABLE t MODIFY s LONGTEXT, MODIFY e ENUM('c','a','b''é','👍\\nx'), MODIFY n BIGINT")
         for change in ["s TINYTEXT", "s TEXT CHARSET latin1", "e ENUM('a')", "n INT UNSIGNED", "m INT NOT NULL"] {
             try await undo(table, "DELETE FROM t", later: "ALTER TABLE t MODIFY \(change)", stop: "This table was altered")
         }
