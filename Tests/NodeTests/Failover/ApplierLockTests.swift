@@ -13,12 +13,14 @@ import Testing
     private static let executed = ServerSamples.set("db1:1-4")
     private static let restart = FailoverDecision.Action.perform(.restartApplier(after: executed), on: "db2")
 
-    private static func overview(error: UInt16) -> ServerOverview {
-        ServerSamples.overview(seen: { view in
-            var channel = view["db2"].facts!.channels[0]
-            (channel.isApplying, channel.applierError, channel.applierErrorCode) = (false, "failed", ErrorCode(rawValue: error))
-            (view["db2"].facts!.channels, view["db2"].facts!.executed) = ([channel], executed)
-        })
+    private static func overview(error: UInt16, _ change: (inout ClusterSettings) -> Void = { _ in }) -> ServerOverview {
+        ServerSamples.overview(
+            change,
+            seen: { view in
+                var channel = view["db2"].facts!.channels[0]
+                (channel.isApplying, channel.applierError, channel.applierErrorCode) = (false, "failed", ErrorCode(rawValue: error))
+                (view["db2"].facts!.channels, view["db2"].facts!.executed) = ([channel], executed)
+            })
     }
 
     @Test(arguments: [(1213, true), (1205, true), (1062, false), (1032, false)] as [(UInt16, Bool)])
@@ -40,5 +42,25 @@ import Testing
             change(&overview.view["db2"])
             #expect(overview.decision.next != Self.restart, "change \(index)")
         }
+    }
+
+    @Test func `the applier of a replica with priority 0 stays stopped`() {
+        let overview = Self.overview(error: 1213) { settings in
+            var server = settings.failover["db2"]!
+            server.priority = 0
+            settings.register(server, at: 1)
+        }
+        #expect(overview.decision.next != Self.restart)
+    }
+
+    @Test func `the chosen server's applier is restarted unless another candidate has caught up`() {
+        var overview = Self.overview(error: 1213) { settings in
+            _ = settings.closePrimary(of: 1, because: .request, at: 1)
+            _ = settings.choosePrimary("db2", of: 2, at: 1)
+        }
+        overview.view["db1"].facts = nil
+        #expect(overview.decision.next != Self.restart)
+        overview.view["db3"].facts!.executed = Self.executed
+        #expect(overview.decision.next == Self.restart)
     }
 }
