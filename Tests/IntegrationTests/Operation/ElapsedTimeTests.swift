@@ -66,7 +66,7 @@ import Testing
 
     /// Returns when a command that starts now has drawn its line several times. The commands that started earlier had the time for it, too.
     private func waitForAnotherCommandsLine() async throws {
-        let other = try status("other")
+        let other = try status(UUID().uuidString)
         try await eventually("the time to advance") { Set(other.shown.components(separatedBy: Self.erase).dropFirst()).count > 1 }
         await other.process.kill()
     }
@@ -97,7 +97,8 @@ import Testing
         withExtendedLifetime(pipes) {}
     }
 
-    @Test func `flashback shows its progress once the reader of its output has begun to read`() async throws {
+    @Test(arguments: ["mysql", "tee"])
+    func `flashback shows its progress beside a pipe only after a MySQL client has begun to read`(reader: String) async throws {
         // Much more than a pipe holds.
         var value: [UInt8] = []
         value.append(littleEndian: UInt32(4 << 20))
@@ -107,6 +108,8 @@ import Testing
             RowScript.tableMap(columns), RowScript.insert(columns), EventEnvelope.sample.event(.xid, [UInt8](repeating: 1, count: 8)),
         ]
         let output = try openPipe("output")
+        // This process only has the name and the pipe. The test reads in its place.
+        let named = try ChildProcess("/bin/sh", ["-c", "kill -STOP $$", reader], standardInput: folder.path("output"))
         let run = try Run(
             "flashback", ["--output", "binlog", try folder.write(Array(events.joined()))], standardOutput: folder.path("output"))
         var state = pollfd(fd: output.fileDescriptor, events: Int16(POLLOUT), revents: 0)
@@ -120,8 +123,14 @@ import Testing
             count += max(0, read(output.fileDescriptor, &bytes, bytes.count))
             return count > 2 * bytes.count
         }
-        try await eventually("the progress") { run.shown.dropFirst(before.count).contains("flashback: undoing 4 of 4 MB") }
+        if reader == "mysql" {
+            try await eventually("the progress") { run.shown.dropFirst(before.count).contains("flashback: undoing 4 of 4 MB") }
+        } else {
+            try await waitForAnotherCommandsLine()
+            #expect(run.process.isRunning && run.shown == before)
+        }
         await run.process.kill()
+        await named.kill()
     }
 
     @Test func `a silent command shows its time, but not over a prompt, in a file, with JSON, or with a higher log level`() async throws {

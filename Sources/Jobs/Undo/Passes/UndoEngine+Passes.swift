@@ -256,9 +256,10 @@ extension UndoEngine {
     /// - Parameter path: a file, which appears when everything is written; nil for stdout.
     func write(_ plan: Plan, to path: String?) throws(ToolError) {
         var file = try OutputFile(path: path, mode: OutputFile.mode(replacing: path, inputs: plan.inputs.map(\.path)))
-        file.allowProgressBesidePipe()
+        let feedsClient = showsProgress && isatty(STDERR_FILENO) == 1 && OutputReader.isMySQLClient
+        if feedsClient { file.allowProgressBesidePipe() }
         let keepsLaterRows = plan.keepsLaterRows
-        let isShown = showsProgress && (path != nil || isatty(STDOUT_FILENO) == 0)
+        let isShown = showsProgress && (path != nil || feedsClient || !TerminalLine.sharesTerminalWithOutput)
         let byteCount = plan.units.reduce(0) { $0 + UInt64($1.byteCount) }
         let meter = isShown ? ProgressMeter("flashback: undoing", of: byteCount) : nil
         defer { meter?.end() }
