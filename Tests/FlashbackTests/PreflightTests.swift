@@ -76,6 +76,9 @@ import Testing
         undo.rows = RowFilter(tables: [TablePattern("shop.a")])
         #expect(try Self.blockers(script, undo).isEmpty == isPassed)
         undo.rows = RowFilter(tables: [TablePattern("shop.a*")])
+        // A pattern can only be compared with a name that is known.
+        #expect(try Self.blockers(script, undo).isEmpty == (text == "ALTER TABLE b ADD c INT"))
+        undo.rows = RowFilter(tables: [TablePattern("shop.a*"), TablePattern("shop.b*")])
         #expect(try !Self.blockers(script, undo).isEmpty)
     }
 
