@@ -33,7 +33,7 @@ extension UndoEngine {
             }
         }
         survey.restoredRows = try RestoredRows.find(in: plan, survey, self)
-        survey.ownRows = try OwnRows.find(in: plan, survey, self)
+        survey.ownRows = try OwnRows.find(in: plan, survey, self).mapValues { ($0.condition, $0.maxCount) }
         plan.survey = survey
     }
 }

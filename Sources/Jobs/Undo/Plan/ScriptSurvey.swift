@@ -65,7 +65,7 @@ struct ScriptSurvey {
     /// For tables without a key: conditions that all find a row if the script has run before. See ``RestoredRows``.
     var restoredRows: [TableName: [String]] = [:]
     /// For tables that were written with foreign_key_checks=0: the rows that do not count as children of a row that the script deletes.
-    var ownRows: [TableName: OwnRows] = [:]
+    var ownRows: [TableName: (condition: String, maxCount: Int?)] = [:]
     /// Whether a table had no column names when it was surveyed.
     var lacksNames = false
     var updatedRowCount: UInt64 = 0
