@@ -96,9 +96,15 @@ package struct DefinitionWalk {
     /// - Returns: Nil if they do not lead to the next input.
     package static func files(after path: String, before input: String?) -> [String]? {
         let segments = SegmentBounds.segments(behind: path)?.files.map(\.path)
-        let later = segments ?? Array(sequence(first: path) { next(after: $0).flatMap(InputName.existing) }.dropFirst())
-        guard let end = input.map(InputName.normal) else { return later }
-        return later.firstIndex { InputName.normal($0) == end }.map { Array(later[..<$0]) }
+        // This runs for each input, so it must not look for the files behind the next one.
+        let numbered = sequence(first: path) { next(after: $0).flatMap(InputName.existing) }.dropFirst()
+        let end = input.map(InputName.normal)
+        var between: [String] = []
+        for file in segments.map({ AnySequence($0) }) ?? AnySequence(numbered) {
+            guard InputName.normal(file) != end else { return between }
+            between.append(file)
+        }
+        return end == nil ? between : nil
     }
 
     init(log: DefinitionLog, maxLaterBytes: UInt64, reach: LogReach? = nil, meter: ProgressMeter?) {
