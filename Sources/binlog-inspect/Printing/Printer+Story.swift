@@ -241,6 +241,7 @@ extension Printer {
 
     /// The XA transactions as the earlier batches have left them.
     private var undecided: RowTrail.Undecided {
+        // No input can cause this: `print(_:in:)` sets the batch before it prints any event or the epilogue.
         guard let batch else { preconditionFailure("events are printed only in a batch") }
         return batch.pipeline.undecided(before: batch.number)
     }
