@@ -33,8 +33,10 @@ extension FailoverDecision {
         refetchRelayLog(at: server.name, facts) ?? restartApplier(of: server, facts)
     }
 
-    /// The applier has lost against a lock, such as that of a mysqldump, and the server is no candidate until it runs again. The task waits
-    /// while a backup runs, or after STOP REPLICA. It leaves out servers that are kept behind on purpose: it would drop an operator's UNTIL.
+    /// Restarts an applier that a deadlock or a lock wait timeout has stopped. Until then, the server is not a candidate.
+    ///
+    /// The task waits during a backup, and after STOP REPLICA. It skips delayed replicas and those with priority 0, because a restart
+    /// would drop an operator's UNTIL.
     private func restartApplier(of server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         let record = view[server.name]
         guard let channel = facts.channel, channel.isStoppedByLock, channel.isReceiving, channel.delaySeconds == 0, server.priority > 0,
