@@ -33,7 +33,6 @@ extension VerifyCommand {
                 answer.judge(since: pass.requestedAt)
                 return answer
             }
-            // A line that wraps could not be replaced.
             if connection.showsProgress, let activity = answer.activity { TerminalLine.show(activity.onOneLine) }
             await Deadline.pause(for: Self.pollInterval)
         }
