@@ -16,6 +16,9 @@ public struct TableCache<Value> {
     @usableFromInline var entries: [(id: UInt64, value: Value, weight: Int, period: Int)] = []
     /// The index of each id in ``entries``.
     @usableFromInline var places: [UInt64: Int] = [:]
+    /// By the lowest bits of an id, the index in ``entries`` where such an id was last found. It can be outdated. Servers count ids upwards,
+    /// so few ids collide, and most searches need no hash.
+    @usableFromInline var hints: [UInt32] = [0]
     /// The table that was used last. The events of a statement follow each other, so the next event is often about the same table.
     @usableFromInline var last: (id: UInt64, value: Value)?
     /// The weight of all tables.
@@ -25,8 +28,8 @@ public struct TableCache<Value> {
     @usableFromInline var used: Size = (0, 0)
     /// The number of tables that were last used in the period before.
     @usableFromInline var earlierCount = 0
-    /// Servers count ids upwards, so a higher id than this one has never been removed.
-    @usableFromInline var highestRemovedID: UInt64?
+    /// From the lowest to the highest id that was removed. New ids are higher, or lower if the log is read backwards.
+    @usableFromInline var removedIDs: ClosedRange<UInt64>?
     /// The state of a linear congruential generator. Its seed is fixed, so that the same input always takes the same work.
     @usableFromInline var random: UInt64 = 0
 
@@ -46,7 +49,7 @@ public struct TableCache<Value> {
     @inlinable
     public mutating func find(_ id: UInt64) -> Value? {
         if let last, last.id == id { return last.value }
-        guard let place = places[id] else { return nil }
+        guard let place = place(of: id) else { return nil }
         if entries[place].period != period {
             if entries[place].period == period - 1 { earlierCount -= 1 }
             recordUse(weight: entries[place].weight)
@@ -62,11 +65,12 @@ public struct TableCache<Value> {
     public mutating func insert(_ value: Value, for id: UInt64, weight: Int) {
         if let place = places[id] {
             remove(at: place)
-        } else if let highestRemovedID, id <= highestRemovedID {
+        } else if removedIDs?.contains(id) == true {
             room = (min(maxSize.count, room.count + 1), min(maxSize.weight, room.weight + weight))
         }
         recordUse(weight: weight)
         places[id] = entries.count
+        if hints.count <= 2 * count { hints = Array(repeating: 0, count: 8 * hints.count) }
         entries.append((id, value, weight, period))
         last = (id, value)
         self.weight += weight
@@ -74,13 +78,25 @@ public struct TableCache<Value> {
             random = random &* 6_364_136_223_846_793_005 &+ 1
             let place = Int(random.multipliedFullWidth(by: UInt64(count)).high)
             guard entries[place].period < period - 1 else { continue }
-            highestRemovedID = max(highestRemovedID ?? 0, entries[place].id)
+            let removed = entries[place].id
+            removedIDs = min(removedIDs?.lowerBound ?? removed, removed)...max(removedIDs?.upperBound ?? removed, removed)
             remove(at: place)
         }
     }
 
     @inlinable
     public mutating func removeAll() { self = TableCache(maxCount: maxSize.count, maxWeight: maxSize.weight) }
+
+    /// The index of an id in ``entries``.
+    @inlinable
+    mutating func place(of id: UInt64) -> Int? {
+        let slot = Int(truncatingIfNeeded: id) & (hints.count - 1)
+        let hint = Int(hints[slot])
+        if hint < count, entries[hint].id == id { return hint }
+        guard let place = places[id] else { return nil }
+        hints[slot] = UInt32(truncatingIfNeeded: place)
+        return place
+    }
 
     /// Counts a table in this period, or in a new one if this period is full.
     @inlinable

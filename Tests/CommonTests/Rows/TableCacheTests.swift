@@ -55,6 +55,24 @@ import Testing
         #expect(cache.count == 2000)
     }
 
+    @Test("it does not grow for ids that are used once in a log that is read backwards")
+    func backwards() {
+        var cache = TableCache<UInt64>(maxCount: 8000, maxWeight: 80_000)
+        for id in (0..<10_000 as Range<UInt64>).reversed() { cache.insert(id, for: id, weight: 10) }
+        #expect(cache.count == 2000)
+    }
+
+    @Test("ids with the same lowest bits keep their own values, also after one of them is replaced")
+    func collisions() {
+        var cache = TableCache<UInt64>(maxCount: 100, maxWeight: 1000)
+        let ids = (0..<20 as Range<UInt64>).map { $0 << 32 }
+        for id in ids { cache.insert(id, for: id, weight: 1) }
+        for id in ids { #expect(cache.find(id) == id) }
+        #expect(cache.find(20 << 32) == nil)
+        cache.insert(7, for: 0, weight: 1)
+        for id in ids.reversed() { #expect(cache.find(id) == (id == 0 ? 7 : id)) }
+    }
+
     @Test("with a tenth more tables than fit, most are still found", arguments: [(8000, 1_000_000), (100_000, 80_000)])
     func beyondTheLimit(maxCount: Int, maxWeight: Int) {
         var cache = TableCache<UInt64>(maxCount: maxCount, maxWeight: maxWeight)
