@@ -60,10 +60,15 @@ extension MySQLConnection {
                 + "AND TABLE_NAME IN (\(SQLText.list(Set(names.map(\.table)).sorted())))")
         var times: [TableName: UInt32] = [:]
         for row in list.rows.indices { times[list.tableName(row: row)] = list.text(row: row, column: 2).flatMap { UInt32($0) } }
-        // Older servers lack the column and do not need it, and the account may lack the privilege.
-        let renames = (try? renameTimes()) ?? [:]
+        var renames: [TableName: UInt32] = [:]
+        do { renames = try renameTimes() } catch {
+            guard case .server(let code) = error.code, Self.missingDigestErrors.contains(code.rawValue) else { throw error }
+        }
         return Dictionary(uniqueKeysWithValues: times.map { ($0.key, max($0.value, renames[$0.key.lowercased] ?? 0)) })
     }
+
+    /// The account lacks the privilege, or the server lacks the database, table or column. Older servers do not need them.
+    private static let missingDigestErrors: Set<UInt16> = [1044, 1049, 1054, 1142, 1143, 1146]
 
     /// When a statement with a RENAME last named each table, by the names in lower case. The data dictionary does not record that, but
     /// performance_schema has the statements since the server's start.
