@@ -75,8 +75,7 @@ struct ServersCommand: AsyncParsableCommand {
         static func risk(ofRemoving server: ServerStatus, isLast: Bool) -> String? {
             let name = server.name
             let risks: [String] = [
-                server.isSuspect == true
-                    ? "\(name) may be missing rows, and Kingbus forgets this when it is removed; add it again only with --clone" : nil,
+                server.isSuspect == true ? "\(name) may be missing rows; add it again only with --clone" : nil,
                 isLast
                     ? "Load balancers that poll the nodes will stop routing to \(name), and its commits will still wait for the cluster"
                     : nil,

@@ -52,6 +52,49 @@ import Testing
         #expect(try ClusterSettings(decoding: bytes.span.bytes) == settings)
     }
 
+    /// Registers a server, makes it suspect, and removes it.
+    private static func removeSuspect(_ serverUUID: String, from settings: inout ClusterSettings) {
+        _ = register(serverUUID, as: "old", in: &settings)
+        let isRemoved = settings.changeDurability(of: "old", from: .synced, to: .suspect) && settings.unregister("old")
+        #expect(isRemoved)
+    }
+
+    /// - Returns: the durability that the server has afterwards.
+    private static func register(_ serverUUID: String, as name: String, in settings: inout ClusterSettings) -> Durability? {
+        settings.register(RegisteredServer(name: name, url: "mysql://k@\(name):3306", sealedPassword: [], serverUUID: serverUUID), at: 2)
+        return settings.failover[name]?.durability
+    }
+
+    @Test(arguments: [false, true]) func `a removed server remains suspect until it is accepted`(isLast: Bool) throws {
+        var settings = isLast ? ClusterSettings(segmentSize: 1 << 20) : ServerSamples.settings()
+        settings.featureLevel = .nine
+        Self.removeSuspect("crashed", from: &settings)
+        let bytes = settings.encoded()
+        settings = try ClusterSettings(decoding: bytes.span.bytes)
+        let rebuilt = Self.register("rebuilt", as: "old", in: &settings)
+        let renamed = Self.register("crashed", as: "new", in: &settings)
+        #expect(rebuilt == .synced && renamed == .suspect)
+
+        let isRemoved = settings.changeDurability(of: "new", from: .suspect, to: .synced) && settings.unregister("new")
+        let accepted = Self.register("crashed", as: "new", in: &settings)
+        #expect(isRemoved && accepted == .synced)
+    }
+
+    @Test func `only the last removed suspect servers are recorded`() {
+        var settings = ServerSamples.settings { $0.featureLevel = .nine }
+        for number in 0...FailoverSettings.maxServers { Self.removeSuspect("crashed\(number)", from: &settings) }
+        let oldest = Self.register("crashed0", as: "oldest", in: &settings)
+        let next = Self.register("crashed1", as: "next", in: &settings)
+        #expect(oldest == .synced && next == .suspect)
+    }
+
+    @Test func `below level 9, the removal of a suspect server stores nothing new`() {
+        let before = ServerSamples.settings { $0.featureLevel = .eight }
+        var settings = before
+        Self.removeSuspect("crashed", from: &settings)
+        #expect(settings.encoded() == before.encoded())
+    }
+
     @Test func `syncs that are switched on again count after the next commit, or after a minute`() {
         func covers(after seconds: UInt64, _ executed: String) -> Bool {
             var (progress, facts) = (SyncProgress(), ServerSamples.facts("db1"))

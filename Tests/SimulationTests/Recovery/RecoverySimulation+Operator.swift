@@ -282,6 +282,7 @@ extension RecoverySimulation {
         cluster.commit(at: now) { settings in
             guard settings.unregister(new.name) else { return false }
             settings.register(new, at: wallClock)
+            _ = settings.changeDurability(of: new.name, from: .suspect, to: .synced)
             return settings.recordComparison(of: new.name)
         }
     }

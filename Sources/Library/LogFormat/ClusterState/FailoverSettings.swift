@@ -30,6 +30,9 @@ public struct FailoverSettings: Hashable, Sendable {
     var covers: [String: GTIDSet] = [:]
     /// By `server_uuid`: what was ``RegisteredServer/unchecked`` when that server was removed. No set is empty.
     package internal(set) var uncheckedAtRemoved: [String: GTIDSet] = [:]
+    /// The `server_uuid` of the last ``maxServers`` servers that were removed while they were ``Durability/suspect``, the newest last.
+    /// Below feature level 9, nothing is recorded.
+    var removedSuspects: [String] = []
 
     package var policy = FailoverPolicy()
     /// Ordered by the server's name. One that has ended stays until a leader removes it, so use ``maintenance(of:at:)``.
@@ -247,6 +250,8 @@ extension ClusterSettings {
             failover.update(server.name) { $0 = server }
         } else {
             failover.uncheckedAtRemoved[server.serverUUID] = nil
+            if failover.removedSuspects.contains(server.serverUUID) { server.durability = .suspect }
+            failover.removedSuspects.removeAll { $0 == server.serverUUID }
             failover.servers.append(server)
             failover.servers.sort { $0.name < $1.name }
         }
@@ -280,6 +285,9 @@ extension ClusterSettings {
     public mutating func unregister(_ name: String) -> Bool {
         guard mayUnregister(name) else { return false }
         if let server = failover[name], !server.unchecked.isEmpty { failover.uncheckedAtRemoved[server.serverUUID] = server.unchecked }
+        if featureLevel >= .nine, let server = failover[name], server.durability == .suspect {
+            failover.removedSuspects = Array(failover.removedSuspects.suffix(FailoverSettings.maxServers - 1)) + [server.serverUUID]
+        }
         // The old cluster may have got transactions from it that a reader has, and it may be registered again.
         if failover.awaitsClaim, let server = failover[name] { failover.recovery?.addSources([server.serverUUID], areRegistered: true) }
         failover.servers.removeAll { $0.name == name }
@@ -306,7 +314,7 @@ extension ClusterSettings {
         }
         // These transactions are still needed, because the server may be registered again, or be the upstream.
         (failover.undone, failover.covers, failover.uncheckedAtRemoved) = (old.undone, old.covers, old.uncheckedAtRemoved)
-        (failover.rows, failover.regions.names) = (old.rows, old.regions.names)
+        (failover.rows, failover.regions.names, failover.removedSuspects) = (old.rows, old.regions.names, old.removedSuspects)
         return true
     }
 

@@ -338,6 +338,8 @@ extension ServersAPI: HandoverBackend {
                 throw AdminError.isPrimary(server.name)
             }
             settings.register(server, at: UnixTime.now.seconds)
+            // A clone keeps the `server_uuid` of its predecessor, and has been registered as suspect if that one was.
+            _ = settings.changeDurability(of: server.name, from: .suspect, to: .synced)
             settings.failover.recordClone(server, facts)
             _ = settings.recordComparison(of: server.name)
             if keepsMaintenance, let maintenance { settings.failover.begin(maintenance) }
