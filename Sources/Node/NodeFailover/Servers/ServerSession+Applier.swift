@@ -30,7 +30,9 @@ extension ServerSession {
             throw ServerTaskError(reason: "the non-transactional table \(table) could get rows twice", refusal: code)
         }
         // An operator may have run STOP REPLICA since the task was decided.
-        guard case let channel = try defaultChannel(), channel.isStoppedByLock, channel.isReceiving else { return }
+        guard case let channel = try defaultChannel(), channel.isStoppedByLock, channel.isReceiving else {
+            throw ServerTaskError(reason: "its replication was stopped or started manually", isOutdated: true)
+        }
         try run(DefaultChannel.startApplier)
     }
 }
