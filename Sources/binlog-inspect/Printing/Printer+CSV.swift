@@ -9,7 +9,8 @@ extension Printer {
         "\u{FEFF}time,gtid,server_id,thread,database,table,type,row,column,old,new,statement,invoker,note\r\n"
 
     mutating func printCSV(_ rows: inout RowReader, _ table: TablePrinting, _ header: EventHeader, _ place: Place) throws(CodecError) {
-        let isUpdate = rows.event.hasBefore && rows.event.hasAfter
+        let (hasBefore, hasAfter) = (rows.event.hasBefore, rows.event.hasAfter)
+        let keyColumns = identity(of: rows, table)
         let labels = table.texts.csvLabels
         var eventHeadCount: Int?
         while try rows.next() {
@@ -23,19 +24,17 @@ extension Printer {
                 makeCSVTail(transaction.query, invoker: nil, note: nil, place)
                 eventHeadCount = csvHead.count
             }
-            writeName(of: rows, table)
+            writeName(keyColumns, of: rows, table)
             csvHead.append(cell: comparison.unsafeBytes)
             csvHead.append(",")
-            for column in table.names.indices {
-                let (old, new) = (
-                    rows.event.hasBefore ? rows.beforeIndex(of: column) : nil, rows.event.hasAfter ? rows.afterIndex(of: column) : nil
-                )
-                guard isUpdate ? rows.changes(column: column) : old != nil || new != nil else { continue }
+            for index in 0..<(hasAfter ? rows.afterCount : rows.beforeCount) {
+                let column = hasAfter ? rows.after(index).columnIndex : rows.before(index).columnIndex
+                if hasBefore, hasAfter, !rows.changes(column: column) { continue }
                 sink.append(csvHead)
                 labels.append(column, isFirst: true, to: &sink)
-                if let old { printCell(rows.before(old), table) }
+                if hasBefore, let old = hasAfter ? rows.beforeIndex(of: column) : index { printCell(rows.before(old), table) }
                 sink.append(",")
-                if let new { printCell(rows.after(new), table) }
+                if hasAfter { printCell(rows.after(index), table) }
                 sink.append(csvTail)
             }
         }
@@ -103,14 +102,15 @@ extension Printer {
     private mutating func printCell(_ value: borrowing RowValue, _ table: TablePrinting) {
         guard !table.hides(value.columnIndex) else { return sink.append(cell: Redaction.mark) }
         guard !value.isNull else { return sink.append("NULL") }
-        if let text = value.binaryText { return sink.append(cell: text) }
         scratch.removeAll()
         switch value.kind {
         case .integer, .float, .double, .decimal:
-            writer.write(value, as: .text, into: &scratch)
             // `-1 (255)` has an unknown sign.
-            if value.unsignedReading == nil, value.floatingPoint?.isFinite != false { return sink.append(scratch) }
-        case .json: writer.write(value, as: .text, into: &scratch)
+            if value.unsignedReading == nil, value.floatingPoint?.isFinite != false { return writer.write(value, as: .text, into: &sink) }
+            writer.write(value, as: .text, into: &scratch)
+        case .binary, .fixedBinary, .geometry, .vector, .json:
+            if let text = value.binaryText { return sink.append(cell: text) }
+            writer.write(value, as: .text, into: &scratch)
         default:
             writer.write(value, as: .json, into: &scratch)
             if scratch.unsafeBytes.first == UInt8(ascii: "\"") {

@@ -57,14 +57,16 @@ extension Printer {
 
     /// `id=7, site='a'`, before the change.
     mutating func name(of rows: borrowing RowReader, _ table: TablePrinting) -> String {
-        writeName(of: rows, table)
+        writeName(identity(of: rows, table), of: rows, table)
         return comparison.string
     }
 
     /// Puts ``name(of:_:)`` into ``comparison``.
-    mutating func writeName(of rows: borrowing RowReader, _ table: TablePrinting) {
+    ///
+    /// - Parameter columns: the result of ``identity(of:_:)``, which is the same for all rows of an event.
+    mutating func writeName(_ columns: [Int], of rows: borrowing RowReader, _ table: TablePrinting) {
         comparison.removeAll()
-        for column in identity(of: rows, table) {
+        for column in columns {
             table.textLabels.append(column, isFirst: comparison.count == 0, to: &comparison)
             if table.hides(column) {
                 comparison.append(utf8: Redaction.mark)

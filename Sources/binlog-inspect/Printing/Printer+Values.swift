@@ -40,8 +40,18 @@ extension RowValue {
         case .fixedBinary(_, let length) where Int(length) == raw.count: break
         default: return nil
         }
+        guard !isNull else { return nil }
+        // Most binary values fail at their first bytes. `String(validating:as:)` is a slow way to find that out.
+        let value = raw
+        var offset = 0
+        while offset < value.count {
+            let length = utf8SequenceLength(value, at: offset)
+            guard length > 0 else { return nil }
+            offset += length
+        }
+        let text = String(decoding: value, as: UTF8.self)
         // Text that begins with 0x would look like the digits of another value.
-        guard !isNull, let text = String(validating: raw, as: UTF8.self), !text.hasPrefix("0x") else { return nil }
+        guard !text.hasPrefix("0x") else { return nil }
         let isPrintable = text.unicodeScalars.allSatisfy {
             0x20..<0x7f ~= $0.value || ![.control, .format, .unassigned].contains($0.properties.generalCategory)
         }

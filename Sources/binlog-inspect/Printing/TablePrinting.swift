@@ -29,7 +29,7 @@ final class TablePrinting {
     /// The columns of the primary key; empty if it has none, or if that is not known.
     let key: [Int]
     /// For each column, whether it is masked in the current row; empty if none is.
-    var hidden: [Bool] = []
+    @exclusivity(unchecked) var hidden: [Bool] = []
     /// The columns that are masked in all rows, if ``DerivedValues`` may add others; else empty.
     var redacted: [Bool] = []
     /// A name of `--rewrite-db` that may be a misspelling of its database. Only for SQL output.
