@@ -36,9 +36,10 @@ struct WorkWriter: ~Copyable {
         checksValues = !isSummary || options.verify
         readsAll = options.verify
         // To count lines, or to remember keys and names, one thread must print everything.
-        pipeline = Pipeline(
-            threadCount: print.limit == nil && !print.followsRows && print.redaction == nil ? options.threadCount : 1, output: output
-        ) { Printer(print) }
+        let threadCount = print.limit == nil && !print.followsRows && print.redaction == nil ? options.threadCount : 1
+        // These formats repeat the transaction in each line, and their output does not show where a batch ends.
+        let resizesBatches = threadCount > 1 && (print.format == .csv || print.format == .json)
+        pipeline = Pipeline(threadCount: threadCount, output: output, resizesBatches: resizesBatches) { Printer(print) }
         work = pipeline.make(in: file, isContinued: false)
         context = TransactionContext(keepsVariables: print.format == .sql)
     }
@@ -139,7 +140,7 @@ struct WorkWriter: ~Copyable {
         let count = work.bytes.count
         let isLarge = Int(header.eventLength) > EventBatch.maxBytes
         let isLong =
-            count >= (isOpen ? EventBatch.maxBytes : EventBatch.wantedBytes)
+            count >= (isOpen ? EventBatch.maxBytes : work.targetBytes)
             || !isOpen && work.transactions.count >= EventBatch.maxTransactions
         if isLong || count > 0 && isLarge { handOver(isContinued: isOpen) }
         if isLarge { pipeline.makeRoom(for: Int(header.eventLength)) }
@@ -167,7 +168,7 @@ struct WorkWriter: ~Copyable {
     ///
     /// - Parameter head: what its first event says; needed only for a summary.
     mutating func append(_ transaction: PlainTransaction, _ head: TransactionHead?, _ walk: inout FileWalk) throws(ToolError) {
-        if work.bytes.count >= EventBatch.wantedBytes || work.transactions.count >= EventBatch.maxTransactions {
+        if work.bytes.count >= work.targetBytes || work.transactions.count >= EventBatch.maxTransactions {
             handOver(isContinued: false)
         }
         let offset = walk.reader.offset

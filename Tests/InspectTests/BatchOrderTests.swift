@@ -1,5 +1,6 @@
 import BinlogInput
 import Common
+import Terminal
 import TestSupport
 import Testing
 
@@ -41,6 +42,34 @@ import Testing
             return (line.contains("would fire again") ? "?" : "!") + line.dropLast(9).suffix(1)
         }
         #expect(steps.joined(separator: " ") == "!t ?t t t !u ?u u t u !u ?u u !t ?t t u t !w ?w w")
+    }
+
+    @Test("batches become smaller after one whose output was many times as large as its events", arguments: [false, true])
+    func resizing(resizesBatches: Bool) throws {
+        var file = ScriptedFile()
+        // Each value gets a line of about 120 bytes.
+        for _ in 0..<3000 {
+            file.table(types: [ColumnType](repeating: .tiny, count: 7))
+            file.row([UInt8](repeating: 100, count: 7), columnCount: 7)
+        }
+        let events = try file.events()
+        let first = events[0]
+        let description = try FormatDescriptionEvent(decoding: first.span.bytes)
+        let source = InspectedFile(path: "f", description: description)
+        let folder = try TemporaryFolder()
+        let output = try ResultFile(OutputFile(path: folder.path("out"), catchesSignals: false))
+        let pipeline = Pipeline(threadCount: 2, output: output, resizesBatches: resizesBatches) { Printer(PrintOptions(format: .csv)) }
+        let batch = pipeline.make(in: source, isContinued: false)
+        for event in events.dropFirst() { batch.bytes.append(contentsOf: event) }
+        let byteCount = batch.bytes.count
+        batch.addEvent(0..<byteCount, offset: 4, isUncommitted: false)
+        pipeline.submit(batch)
+        let failure = pipeline.finish().failure
+        #expect(failure == nil)
+        let next = pipeline.make(in: source, isContinued: false).targetBytes
+        // The output has overflowed the printer's memory, and that of the next batch must fill only half of it.
+        let isExpected: Bool = resizesBatches ? next < byteCount / 2 : next == EventBatch.wantedBytes
+        #expect(isExpected, "\(next) bytes after \(byteCount)")
     }
 
     @Test("CSV has the rollback of an XA transaction that an earlier batch has prepared")

@@ -4,7 +4,7 @@ import Common
 ///
 /// The number of batches in memory is limited, even if the input is large or the output is slow. The output of a thread waits in memory
 /// for its turn to be written. If it becomes too large for that, the thread waits for its turn too, and then writes the output while it
-/// prints.
+/// prints. Then only one thread works. To avoid this, batches can become smaller if their output is much larger than their events.
 ///
 /// Only one thread writes at a time, also to a file: the kernel locks the file, so that two threads would be slower.
 final class Pipeline: @unchecked Sendable {
@@ -16,12 +16,15 @@ final class Pipeline: @unchecked Sendable {
     /// The number of batches that exist at a time, and are reused: enough that no thread waits for one, and few enough to stay in
     /// the processor's cache.
     private let maxUnits: Int
+    private let resizesBatches: Bool
 
     private let monitor = Monitor()
     private let output: ResultFile
     /// The batches to print, in order.
     private var queue: [EventBatch] = []
     private var spare: [EventBatch] = []
+    /// The ``EventBatch/targetBytes`` of the next batch.
+    private var targetBytes: Int = EventBatch.wantedBytes
     private var bytesUnderWay = 0
     private var unitsUnderWay = 0
     private var nextNumber: UInt64 = 0
@@ -57,9 +60,12 @@ final class Pipeline: @unchecked Sendable {
         var transactions: [EndedTransaction] = []
     }
 
-    /// - Parameter makePrinter: creates the printer of a thread.
-    init(threadCount: Int, output: ResultFile, makePrinter: @escaping @Sendable () -> Printer) {
+    /// - Parameters:
+    ///   - resizesBatches: whether the size of a batch follows the output of earlier ones. It then depends on the timing of the threads.
+    ///   - makePrinter: creates the printer of a thread.
+    init(threadCount: Int, output: ResultFile, resizesBatches: Bool = false, makePrinter: @escaping @Sendable () -> Printer) {
         self.output = output
+        self.resizesBatches = resizesBatches
         maxUnits = 2 * threadCount
         sparePrinted = (0..<threadCount).map { _ in Printed() }
         threads = (0..<threadCount).map { _ in WorkerThread { [self] in run(makePrinter()) } }
@@ -71,6 +77,7 @@ final class Pipeline: @unchecked Sendable {
     func make(in file: InspectedFile, isContinued: Bool) -> EventBatch {
         let work = monitor.locked { spare.popLast() } ?? EventBatch()
         work.begin(nextNumber, in: file, isContinued: isContinued)
+        work.targetBytes = monitor.locked { targetBytes }
         nextNumber += 1
         return work
     }
@@ -183,6 +190,7 @@ final class Pipeline: @unchecked Sendable {
             note(error, at: work.number)
             counted.transactions.removeAll { $0.lastOffset >= error.offset ?? 0 }
         }
+        if resizesBatches, let fitting = work.fittingBytes(undrainedByteCount: sink.count) { monitor.locked { targetBytes = fitting } }
         let isTurn = monitor.locked {
             while turn != work.number, sparePrinted.isEmpty { monitor.wait() }
             if turn == work.number { return true }

@@ -106,7 +106,10 @@ struct Printer: ~Copyable {
     /// - Throws: ``ToolError`` if an event is damaged. Everything before it has been printed.
     mutating func print(_ work: EventBatch, in pipeline: Pipeline) throws(ToolError) {
         let number = work.number
-        sink.drain = { [triggerMarks] in pipeline.write($0, triggerMarks.removeAll(), of: number) }
+        sink.drain = { [triggerMarks] bytes in
+            work.drainedByteCount += bytes.byteCount
+            pipeline.write(bytes, triggerMarks.removeAll(), of: number)
+        }
         batch = (pipeline, number)
         defer { (sink.drain, batch) = (nil, nil) }
         enter(work.contextFile ?? work.file)

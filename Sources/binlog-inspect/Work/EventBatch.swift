@@ -23,8 +23,10 @@ final class EventBatch: @unchecked Sendable {
         case epilogue
     }
 
-    /// If a batch has at least this many bytes, it ends after the current transaction.
+    /// The usual and highest ``targetBytes``.
     static let wantedBytes = 256 << 10
+    /// The lowest ``targetBytes``. With smaller batches, the threads would mostly wake each other.
+    private static let minTargetBytes: Int = 16 << 10
     /// If a batch has at least this many bytes, it ends after the current event, even inside a transaction.
     static let maxBytes = 1 << 20
     /// If a batch has at least this many transactions for the summary, it ends after the current one, even if it has few bytes.
@@ -33,6 +35,10 @@ final class EventBatch: @unchecked Sendable {
     /// The number of the batch, from 0.
     private(set) var number: UInt64 = 0
     private(set) var file = InspectedFile(path: "")
+    /// If it has at least this many bytes, it ends after the current transaction.
+    @exclusivity(unchecked) var targetBytes: Int = EventBatch.wantedBytes
+    /// The bytes of its output that were written while it was printed.
+    var drainedByteCount: Int = 0
     /// Whether it begins inside a transaction.
     private(set) var isContinued = false
     /// The offset in the file of the transaction inside which it begins.
@@ -65,12 +71,22 @@ final class EventBatch: @unchecked Sendable {
     /// The number of bytes in it.
     var byteCount: Int { bytes.count + context.count + commentByteCount }
 
+    /// The size of a batch of similar events whose output fills half of a printer's memory; nil if this batch has no events.
+    ///
+    /// - Parameter undrainedByteCount: the bytes of its output that are still in that memory.
+    func fittingBytes(undrainedByteCount: Int) -> Int? {
+        guard bytes.count > 0 else { return nil }
+        let fitting = bytes.count * (Printer.sinkBytes / 2) / max(1, drainedByteCount + undrainedByteCount)
+        return min(max(fitting, Self.minTargetBytes), Self.wantedBytes)
+    }
+
     /// Makes it empty.
     func begin(_ number: UInt64, in file: InspectedFile, isContinued: Bool) {
         self.number = number
         self.file = file
         self.isContinued = isContinued
         isCutShort = false
+        drainedByteCount = 0
         context.removeAll()
         contextFile = nil
         bytes.removeAll()
