@@ -32,7 +32,7 @@ struct WorkWriter: ~Copyable {
     init(_ options: InspectOptions, output: ResultFile) {
         let print = options.print
         isSummary = print.format == .summary
-        countsOnly = isSummary && print.interval == nil && print.rows.threads.isEmpty && !options.verify
+        countsOnly = isSummary && print.interval == nil && print.rows.threads.isEmpty
         checksValues = !isSummary || options.verify
         readsAll = options.verify
         // To count lines, or to remember keys and names, one thread must print everything.
@@ -149,7 +149,7 @@ struct WorkWriter: ~Copyable {
     /// Adds the event that the reader is at, and moves the reader to its end.
     mutating func append(_ header: EventHeader, _ walk: inout FileWalk) throws(ToolError) {
         guard isNeeded(header) else {
-            try walk.reader.finish(verifying: false)
+            try walk.reader.finish(verifying: checksValues)
             return endCounted()
         }
         let offset = walk.reader.offset
