@@ -75,4 +75,103 @@ import Testing
         #expect(try Self.refusal(sum) != nil)
         #expect(try Self.refusal(sum) { $0.repairSettings.triggers = .fire } == nil)
     }
+
+    // MARK: - Conditions
+
+    /// How the log holds a transaction.
+    enum Form: CaseIterable, Sendable {
+        case plain, withoutGTID, withoutRollback, xa, compressed
+    }
+
+    /// The rows of `accounts` or `other` that one statement inserts, by their values of `v`.
+    private typealias Insert = (table: String, values: [UInt8])
+
+    private static func script(_ form: Form, _ transactions: [[Insert]]) -> BinlogScript {
+        var script = BinlogScript()
+        var id: UInt8 = 0
+        for statements in transactions {
+            if form != .withoutGTID { script.gtid() }
+            let start = script.bytes.count
+            script.query(form == .xa ? "XA START X'61',X'',1" : "BEGIN")
+            for (table, values) in statements {
+                let tableID: UInt8 = table == "accounts" ? 1 : 2
+                script.table(tableID, table, [.tiny("id"), .tiny("v")])
+                var images: [[UInt8]] = []
+                for value in values {
+                    id += 1
+                    images.append([id, value])
+                }
+                script.rows(.writeRows, tableID, columnCount: 2, images)
+            }
+            switch form {
+            case .plain, .withoutGTID: script.commit()
+            case .withoutRollback: script.query("COMMIT")
+            case .xa:
+                script.query("XA END X'61',X'',1")
+                script.add(.xaPrepare, [0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0x61])
+                script.gtid()
+                script.query("XA COMMIT X'61',X'',1")
+            case .compressed:
+                script.commit()
+                script.compress(from: start)
+            }
+        }
+        return script
+    }
+
+    /// Undoes the rows of `accounts` with `v=1`.
+    private static func engine(blockBytes: Int) throws -> UndoEngine {
+        var undo = UndoEngine(output: .sql)
+        undo.rows = RowFilter(tables: [TablePattern("shop.accounts")], conditions: [try RowCondition(parsing: "v=1")])
+        undo.blockBytes = blockBytes
+        return undo
+    }
+
+    @Test(arguments: Form.allCases, [1, 1 << 18])
+    func `transactions that a condition selects or keeps as a whole are not read again`(form: Form, blockBytes: Int) throws {
+        let (selected, kept): (Insert, Insert) = (("accounts", [1, 1]), ("accounts", [2]))
+        let other: Insert = ("other", [1])
+        let script = Self.script(form, [[kept], [selected, selected], [kept, other], [selected], [other]])
+        let (undo, folder) = (try Self.engine(blockBytes: blockBytes), try TemporaryFolder())
+        let (plan, verdict) = try undo.examine([try folder.write(script.bytes)])
+        #expect(verdict.outcome == .reversible && verdict.transactionCount == 2)
+        #expect(verdict.warnings.contains { $0.hasSuffix("does not select all rows of `shop`.`accounts`") })
+        #expect(plan.keepsLaterRows && !plan.maySplitTransactions)
+    }
+
+    @Test(arguments: Form.allCases, [1, 1 << 18])
+    func `a transaction that a condition splits is refused among whole ones`(form: Form, blockBytes: Int) throws {
+        let (selected, kept): (Insert, Insert) = (("accounts", [1]), ("accounts", [2]))
+        let (mixed, other): (Insert, Insert) = (("accounts", [1, 2]), ("other", [1]))
+        let splits: [(statements: [Insert], rest: String)] = [
+            ([selected, kept], "accounts"), ([kept, selected], "accounts"), ([selected, mixed], "accounts"),
+            ([selected, other], "other"), ([other, selected], "other"),
+        ]
+        for (statements, rest) in splits {
+            let undo = try Self.engine(blockBytes: blockBytes)
+            let refusal = try Self.refusal(Self.script(form, [[kept], statements, [selected], [kept]])) { $0.engine = undo }
+            let text = try #require(refusal)
+            #expect(text.contains("the filters exclude part of a small transaction: INSERT shop.\(rest) (1 row)"), "\(text)")
+        }
+    }
+
+    @Test func `a condition on the later name of a column does not hide a split transaction`() throws {
+        var script = BinlogScript()
+        for (id, column, values) in [(1, "old", [1, 2]), (2, "v", [2])] as [(UInt8, String, [UInt8])] {
+            script.begin()
+            for value in values {
+                script.table(id, "accounts", [.tiny("id"), .tiny(column)])
+                script.rows(.writeRows, id, columnCount: 2, [[10 * id + value, value]])
+            }
+            script.commit()
+            guard column == "old" else { continue }
+            script.gtid()
+            script.query("ALTER TABLE accounts RENAME COLUMN old TO v")
+        }
+        var undo = try Self.engine(blockBytes: 1 << 18)
+        undo.rows.changes = [.insert]
+        let folder = try TemporaryFolder()
+        let plan = try undo.examine([try folder.write(script.bytes)]).plan
+        #expect(plan.maySplitTransactions)
+    }
 }

@@ -56,6 +56,29 @@ struct BinlogScript {
 
     mutating func commit() { add(.xid, [7, 0, 0, 0, 0, 0, 0, 0]) }
 
+    /// Replaces the last events with a payload of zstd. They must have fewer than 65,536 bytes.
+    ///
+    /// - Parameter start: The offset of the first one.
+    mutating func compress(from start: Int) {
+        var events: [UInt8] = []
+        var offset = start
+        while offset < bytes.count {
+            let length = Int(bytes[offset + 9]) | Int(bytes[offset + 10]) << 8
+            let body = Array(bytes[(offset + EventHeader.byteCount)..<(offset + length - 4)])
+            let inner = EventEnvelope(timestamp: time, serverID: serverID, checksum: .none)
+            events += inner.event(EventType(rawValue: bytes[offset + 4]), body)
+            offset += length
+        }
+        bytes.removeSubrange(start...)
+        let packed = CompressedBytes.zstd(events)
+        // A length-encoded integer above 250 has three bytes.
+        func field(_ type: UInt8, _ value: Int) -> [UInt8] {
+            value > 250 ? [type, 3, 0xfc, UInt8(value & 0xff), UInt8(value >> 8)] : [type, 1, UInt8(value)]
+        }
+        let fields: [[UInt8]] = [field(2, 0), field(3, events.count), field(1, packed.count), [0], packed]
+        add(.transactionPayload, Array(fields.joined()))
+    }
+
     /// - Parameters:
     ///   - type: The type of all columns; one without metadata.
     ///   - names: The names of the columns, as with binlog_row_metadata=FULL.

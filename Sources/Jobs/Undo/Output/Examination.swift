@@ -12,6 +12,8 @@ struct Examination: SharedOutput, ~Copyable {
     private var serverVersion = ""
     private var reversal = RowsReversal()
     private var tables = PlanCache<RowExamination>()
+    /// The plans whose tables this thread has added to ``Findings/keptTables``, in any work unit.
+    private var keptPlans: PlanCache<Bool> = PlanCache()
     private var maker = UndoTableMaker(comparesAll: false)
     /// Nil unless the findings need a survey.
     private var surveyor: Surveyor?
@@ -34,6 +36,7 @@ struct Examination: SharedOutput, ~Copyable {
     mutating func enter(_ format: FileFormat) {
         serverVersion = format.description.serverVersion
         tables.removeAll()
+        keptPlans.removeAll()
         surveyor?.enter(format)
     }
 
@@ -43,7 +46,14 @@ struct Examination: SharedOutput, ~Copyable {
     mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
     mutating func makeRoom() throws(ToolError) { if let error = queue.error { throw error } }
     mutating func move(to place: EventPlace) { findings.place = place }
-    mutating func keepRows(of table: TableMapEvent) { findings.keptTables.insert("`\(table.database)`.`\(table.table)`") }
+    mutating func skipEvent() { findings.noteKeptRows() }
+
+    mutating func keepRows(of plan: RowPlan) {
+        findings.noteKeptRows()
+        guard keptPlans.find(plan) == nil else { return }
+        keptPlans.insert(true, for: plan)
+        findings.keptTables.insert("`\(plan.table.database)`.`\(plan.table.table)`")
+    }
 
     mutating func undo(
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)

@@ -9,6 +9,8 @@ final class Findings: @unchecked Sendable {
     @exclusivity(unchecked) var place: EventPlace?
     /// Tables with rows that are kept because `--where` does not select them.
     var keptTables: Set<String> = []
+    /// Whether some transaction has both rows that are undone and rows that are kept.
+    private(set) var splitsTransaction: Bool = false
     /// Tables that SQL changes in the ``WriterZone``.
     var zonedTables: Set<String> = []
     /// See ``Plan/inexactStatements``.
@@ -31,6 +33,7 @@ final class Findings: @unchecked Sendable {
     @exclusivity(unchecked) private var transactionCount: UInt64 = 0
     @exclusivity(unchecked) private var eventCount: UInt64 = 0
     @exclusivity(unchecked) private var hasEvents = false
+    @exclusivity(unchecked) private var hasKeptRows: Bool = false
 
     func block(_ obstacle: Obstacle) {
         guard blockers.count < Verdict.maxBlockers else { return omittedCount += 1 }
@@ -49,9 +52,13 @@ final class Findings: @unchecked Sendable {
         hasEvents = true
     }
 
+    /// Notes that rows of the open transaction are not undone.
+    func noteKeptRows() { hasKeptRows = true }
+
     func endTransaction() {
         if hasEvents { transactionCount += 1 }
-        hasEvents = false
+        if hasEvents, hasKeptRows { splitsTransaction = true }
+        (hasEvents, hasKeptRows) = (false, false)
     }
 
     var hasUnnamed: Bool { firstUnnamed < blockers.count }
@@ -70,6 +77,7 @@ final class Findings: @unchecked Sendable {
         unitEnds.append((blockers.count, omittedCount))
         place = next.place ?? place
         keptTables.formUnion(next.keptTables)
+        splitsTransaction = splitsTransaction || next.splitsTransaction
         zonedTables.formUnion(next.zonedTables)
         filledBySQL.formUnion(next.filledBySQL)
         survey.formUnion(next.survey)

@@ -356,7 +356,8 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     private mutating func undo(_ event: RawSpan, _ header: EventHeader, _ checksum: ChecksumAlgorithm) throws(ToolError) {
         let found: RowsHead?
         do throws(CodecError) { found = try decoder.head(of: event, header.type, checksum: checksum) } catch { throw Self.damage(error) }
-        guard let head = found, isWanted(head) else { return }
+        guard let head = found else { return }
+        guard isWanted(head) else { return output.skipEvent() }
         guard hasConditions, let condition else { return try undo(event, header, (head.decoded(event, checksum: checksum), head.plan)) }
         try undo(event, header, (head.decoded(event, checksum: checksum), head.plan), where: condition)
     }
@@ -368,7 +369,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         let selector = selector
         let answer: RowSelection.Answer
         do throws(CodecError) { answer = try selector.rows.take(from: event, plan, condition) } catch { throw Self.damage(error) }
-        if answer != .all { output.keepRows(of: plan.plan.table) }
+        if answer != .all { output.keepRows(of: plan.plan) }
         switch answer {
         case .none: return
         case .all: try undo(event, header, plan)

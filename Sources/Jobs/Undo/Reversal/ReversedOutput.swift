@@ -33,8 +33,10 @@ protocol ReversedOutput: ~Copyable {
     ) throws(CodecError)
     /// Takes the place of the next row event, or of the compressed event that holds it.
     mutating func move(to place: EventPlace)
-    /// Notes a table with rows that are kept because `--where` does not select them.
-    mutating func keepRows(of table: TableMapEvent)
+    /// Notes a row event with rows that are kept because `--where` does not select them.
+    mutating func keepRows(of plan: RowPlan)
+    /// Notes a row event that is kept because its table or its kind of change is not selected.
+    mutating func skipEvent()
     mutating func endStatement()
     mutating func endTransaction()
     /// Takes the GTID event of the transaction, after its rows.
@@ -53,7 +55,8 @@ extension ReversedOutput where Self: ~Copyable {
     func beginWithoutRollback() {}
     func note(migration: TableMigration?) {}
     func move(to place: EventPlace) {}
-    func keepRows(of table: TableMapEvent) {}
+    func keepRows(of plan: RowPlan) {}
+    func skipEvent() {}
     func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) {}
 }
 
