@@ -67,6 +67,28 @@ import Testing
         #expect(text.contains("may have run before") != isInserted)
     }
 
+    @Test("each of many tables is checked once and in order, and each check is counted", arguments: [1, 2, 4])
+    func manyTables(threadCount: Int) throws {
+        let names: [String] = (1000..<1300).map { "t\($0)" }
+        var script = BinlogScript()
+        for name in names.reversed() {
+            script.begin()
+            script.table(1, name, names: ["id"], key: [0])
+            script.rows(.deleteRows, 1, [[1]])
+            script.commit()
+        }
+        var undo = UndoEngine(output: .sql)
+        undo.threadCount = threadCount
+        let text = String(decoding: try TemporaryFolder().undo(script, undo, isPlain: false), as: UTF8.self)
+        let lines = text.utf8.split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
+        let checked: [String] = lines.filter { $0.hasPrefix("  'This table was altered") }.map { line in
+            String(line.split(separator: "`")[3])
+        }
+        #expect(checked == names)
+        let count = lines.count { $0.hasPrefix("SET @kingbus_passed=@kingbus_passed+1,") || $0.hasPrefix("SELECT @kingbus_passed+1,") }
+        #expect(count > 3 * names.count && text.contains("@kingbus_passed=\(count)"))
+    }
+
     @Test("a column that only a later row of the UPDATE has changed is restored", arguments: [0, 2])
     func laterColumn(column: Int) throws {
         var script = BinlogScript()

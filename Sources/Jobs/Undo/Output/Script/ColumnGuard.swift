@@ -15,8 +15,9 @@ struct ColumnGuard {
     init(mayBeLenient: Bool) { self.mayBeLenient = mayBeLenient }
 
     mutating func make(for table: TableName, _ survey: ScriptSurvey.Table) -> ScriptGuards.Guard {
-        let comparison = known[survey] ?? self.comparison(for: survey)
-        if known.count < Self.maxKnown { known[survey] = comparison }
+        let found = known[survey]
+        let comparison = found ?? self.comparison(for: survey)
+        if found == nil, known.count < Self.maxKnown { known[survey] = comparison }
         return ScriptGuards.Guard(
             if: "(SELECT COUNT(*) FROM information_schema.COLUMNS WHERE \(ScriptGuards.condition(table))\(comparison)",
             "This table was altered, or this account cannot read it. Use flashback --repair: \(table.quoted)")

@@ -18,6 +18,38 @@ struct ScriptGuards: Sendable {
         init(_ reason: String, naming subject: String, from rows: String) {
             sql = "(SELECT CONCAT(\(ScriptGuards.literal(reason + ": ")),\(subject))\n  FROM \(rows) LIMIT 1)"
         }
+
+        /// An assignment that fails with the reason, if there is one.
+        var assignment: String { "@@SESSION.sql_safe_updates=IFNULL(CONCAT('Nothing was changed. ',\(sql)),'OFF')" }
+    }
+
+    /// Makes the checks of consecutive tables. With thousands of tables, these are most of the script.
+    private final class TableChecks: @unchecked Sendable {  // Another thread reads it only after it has joined the one that fills it.
+        /// The checks of so many tables have about 500 KB.
+        static let maxTableCount: Int = 128
+
+        private let owner: ScriptGuards
+        private var columnGuard: ColumnGuard
+        private(set) var sql: String = ""
+        private(set) var statementCount: Int = 0
+
+        init(_ owner: ScriptGuards) {
+            self.owner = owner
+            columnGuard = ColumnGuard(mayBeLenient: owner.mayBeLenient)
+        }
+
+        /// Replaces the checks with those of the next tables.
+        ///
+        /// - Parameter start: The index of the first one in ``ScriptGuards/tables``.
+        func fill(from start: Int) {
+            sql.removeAll(keepingCapacity: true)
+            statementCount = 0
+            for (name, table) in owner.tables[start...].prefix(Self.maxTableCount) {
+                let guards: [Guard] = [columnGuard.make(for: name, table)] + owner.guards(for: name, table)
+                for check in guards { sql += ScriptGuards.statement(setting: check.assignment) }
+                statementCount += guards.count
+            }
+        }
     }
 
     /// The `sql_mode` for rows that allow strict mode. The guards set it.
@@ -31,6 +63,7 @@ struct ScriptGuards: Sendable {
     private let lacksZone: Bool
     /// Whether the binlog is MariaDB's; see ``mode``.
     private let mayBeLenient: Bool
+    private let threadCount: Int
 
     init(_ survey: ScriptSurvey, _ plan: Plan, _ options: UndoEngine) {
         self.survey = survey
@@ -39,6 +72,7 @@ struct ScriptGuards: Sendable {
         firesTriggers = options.firesTriggers
         lacksZone = options.schema == nil && options.writerZone == nil
         mayBeLenient = plan.units.contains(where: \.format.isMariaDB)
+        threadCount = options.threadCount
     }
 
     /// A string that means the same in every `sql_mode`.
@@ -65,19 +99,15 @@ struct ScriptGuards: Sendable {
 
     /// Passes on the SQL between the session's settings and the first transaction. It has several kilobytes for each table.
     func write(to append: (String) throws(ToolError) -> Void) throws(ToolError) {
-        // Each statement counts itself, so that an error of any kind prevents all writes.
         var count = 0
         func set(_ assignments: [String]) throws(ToolError) {
             count += assignments.count
-            try append(assignments.map { "SET @kingbus_passed=@kingbus_passed+1,\($0);\n" }.joined())
+            try append(assignments.map { Self.statement(setting: $0) }.joined())
         }
         // A query inside of SET would lock all rows that it reads.
         func select(_ value: String, into variable: String) throws(ToolError) {
             count += 1
             try append("SELECT @kingbus_passed+1,\(value)\n  INTO @kingbus_passed,\(variable);\n")
-        }
-        func check(_ guards: [Guard]) throws(ToolError) {
-            try set(guards.map { "@@SESSION.sql_safe_updates=IFNULL(CONCAT('Nothing was changed. ',\($0.sql)),'OFF')" })
         }
         try append(
             """
@@ -93,10 +123,9 @@ struct ScriptGuards: Sendable {
             let found = conditions.map { "EXISTS(SELECT 1 FROM \(name.quoted) WHERE \($0))" }.joined(separator: "\n  AND ")
             try select(found, into: ScriptVariable.hasRestoredRows(of: name))
         }
-        try check([Self.binlogFormat])
-        var columnGuard = ColumnGuard(mayBeLenient: mayBeLenient)
-        for (name, table) in tables { try check([columnGuard.make(for: name, table)] + guards(for: name, table)) }
-        try check(foreignKeys.guards)
+        try set([Self.binlogFormat.assignment])
+        count += try writeTableChecks(to: append)
+        try set(foreignKeys.guards.map(\.assignment))
         try append(
             "SET @@SESSION.sql_mode=\(Self.strictMode),@@SESSION.foreign_key_checks=1;\n"
                 + StatementChain.start(if: "@kingbus_passed=\(count)")
@@ -105,6 +134,31 @@ struct ScriptGuards: Sendable {
                     AS flashback FROM DUAL WHERE @kingbus_ok;
 
                     """)
+    }
+
+    /// Each statement counts itself, so that an error of any kind prevents all writes.
+    private static func statement(setting assignment: String) -> String { "SET @kingbus_passed=@kingbus_passed+1,\(assignment);\n" }
+
+    /// Passes on the checks of all tables in their order. Several threads make them.
+    ///
+    /// - Returns: The number of statements.
+    private func writeTableChecks(to append: (String) throws(ToolError) -> Void) throws(ToolError) -> Int {
+        let parts: [TableChecks] = (0..<threadCount).map { _ in TableChecks(self) }
+        var starts: ArraySlice<Int> = ArraySlice(stride(from: 0, to: tables.count, by: TableChecks.maxTableCount))
+        var count = 0
+        while !starts.isEmpty {
+            let round: [(TableChecks, Int)] = Array(zip(parts, starts))
+            starts.removeFirst(round.count)
+            var threads: [WorkerThread] = []
+            for (part, start) in round.dropFirst() { threads.append(WorkerThread { part.fill(from: start) }) }
+            for (part, start) in round.prefix(1) { part.fill(from: start) }
+            for thread in threads { thread.join() }
+            for (part, _) in round {
+                try append(part.sql)
+                count += part.statementCount
+            }
+        }
+        return count
     }
 
     /// A replica would evaluate `ROW_COUNT()` in its own session.
