@@ -57,13 +57,21 @@ import Testing
         #expect(restored.joined(separator: " ") == "a6 c6 b5 c5 a4 c4 b3 c3 a2 c2 a1 c1 a0 c0")
     }
 
-    @Test("a deleted row without a key shows a second run only if it was not inserted, even many rows earlier", arguments: [true, false])
-    func restoredRow(isInserted: Bool) throws {
+    @Test(
+        "a deleted row without a key shows a second run only if it was not inserted, even many rows and work units earlier",
+        arguments: [true, false], [1, 1 << 18])
+    func restoredRow(isInserted: Bool, blockBytes: Int) throws {
         var script = BinlogScript()
         Self.add(.writeRows, [[9, 9, isInserted ? 9 : 8]], to: &script, hasKey: false)
+        for _ in 0..<8 {
+            Self.add(.deleteRows, [[9, 9, 9]], to: &script, hasKey: false)
+            Self.add(.writeRows, [[9, 9, 9]], to: &script, hasKey: false)
+        }
         for price: UInt8 in 1...3 { Self.add(.writeRows, (0..<100).map { [$0, price, 0] }, to: &script, hasKey: false) }
         Self.add(.deleteRows, [[9, 9, 9]], to: &script, hasKey: false)
-        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        var undo = UndoEngine(output: .sql)
+        (undo.blockBytes, undo.threadCount) = (blockBytes, 3)
+        let text = String(decoding: try TemporaryFolder().undo(script, undo, isPlain: false), as: UTF8.self)
         #expect(text.contains("may have run before") != isInserted)
     }
 

@@ -285,8 +285,8 @@ extension UndoEngine {
     }
 
     /// Distributes a plan to the outputs of several threads, from the last change to the first.
-    private func share<Output: SharedOutput & ~Copyable>(
-        _ plan: Plan, _ meter: ProgressMeter?, _ makeOutput: @escaping @Sendable (WorkQueue) -> Output
+    func share<Output: SharedOutput & ~Copyable>(
+        _ plan: Plan, _ meter: ProgressMeter? = nil, _ makeOutput: @escaping @Sendable (WorkQueue) -> Output
     ) throws(ToolError) {
         let queue = WorkQueue(meter)
         for unit in plan.units.reversed() { queue.add(unit) }

@@ -5,7 +5,7 @@ import Common
 /// twice.
 ///
 /// Such a row is one that the last selected change of it has removed, and that the whole script adds more often than it removes it.
-final class RestoredRows {
+final class RestoredRows: @unchecked Sendable {  // Each thread has its own. The first one is changed only in a thread's turn.
     private static let maxCandidates = 256
     private static let maxConditionBytes = 16 << 10
     /// A DELETE with LIMIT may have left an identical row. The script stops only if so many rows of a transaction exist, or all of them.
@@ -40,29 +40,65 @@ final class RestoredRows {
         var columns: [TableMapEvent.Column]?
 
         var isFull: Bool { rows.count >= RestoredRows.maxCandidates }
+
+        /// A copy whose balances are 0. It has its own samples, because threads that count references to one set slow each other down.
+        var withoutBalances: Candidates {
+            let cleared: [[UInt8]: Candidate] = rows.mapValues { Candidate(transaction: $0.transaction, isRemoved: $0.isRemoved) }
+            return Candidates(rows: cleared, samples: Set(Array(samples)), columns: columns)
+        }
     }
 
     /// The tables whose rows are still examined.
     private var tables: [TableName: ScriptSurvey.Table]
-    private var candidates: [TableName: Candidates] = [:]
+    private var candidates: [TableName: Candidates]
     private var transaction = 0
     @exclusivity(unchecked) private var writer = ValueWriter()
     @exclusivity(unchecked) private var condition = ByteSink(capacity: 1 << 10)
     private let rows = BackwardRows()
 
-    private init(_ tables: [TableName: ScriptSurvey.Table]) { self.tables = tables }
+    private init(_ tables: [TableName: ScriptSurvey.Table], _ candidates: [TableName: Candidates] = [:]) {
+        self.tables = tables
+        self.candidates = candidates
+    }
 
     /// - Returns: See ``ScriptSurvey/restoredRows``.
     static func find(in plan: Plan, _ survey: ScriptSurvey, _ engine: UndoEngine) throws(ToolError) -> [TableName: [String]] {
         let search = RestoredRows(survey.tables.filter { $0.value.lacksKey && $0.value.kinds.contains(.delete) })
         guard !search.tables.isEmpty else { return [:] }
-        try engine.walk(plan, Output(search: search))
+        try search.examine(plan, engine)
         return search.candidates.compactMapValues { candidates in
             let restored = candidates.rows.filter { $0.value.isRemoved && $0.value.balance > 0 }
             // An earlier run may have stopped after the first of these transactions.
             guard let first = restored.map(\.value.transaction).min() else { return nil }
             let conditions = restored.filter { $0.value.transaction == first }.map { String(decoding: $0.key, as: UTF8.self) }
             return Array(conditions.sorted().prefix(maxRowsPerTable))
+        }
+    }
+
+    /// The candidates are the last rows of the log, so one thread finds them. Earlier rows only change the balances, in any order.
+    private func examine(_ plan: Plan, _ engine: UndoEngine) throws(ToolError) {
+        var (rest, part) = (plan, plan)
+        // Each walk decodes its tables again, so there must be few walks.
+        var unitCount = 1
+        while !rest.units.isEmpty, tables.keys.contains(where: { candidates[$0]?.isFull != true }) {
+            part.units = Array(rest.units.suffix(unitCount))
+            rest.units.removeLast(part.units.count)
+            try engine.walk(part, Output(search: self))
+            unitCount *= 2
+        }
+        guard !rest.units.isEmpty, !tables.isEmpty else { return }
+        let openTables: [TableName: ScriptSurvey.Table] = tables
+        let found: [TableName: Candidates] = candidates.filter { openTables[$0.key] != nil }
+        try engine.share(rest) { [self] (queue: WorkQueue) -> Output in
+            Output(search: RestoredRows(openTables, found.mapValues { $0.withoutBalances }), total: (search: self, queue: queue))
+        }
+    }
+
+    /// Adds the balances of a thread's search, and clears them there.
+    private func moveBalances(from other: RestoredRows) {
+        for (name, known) in other.candidates where known.rows.values.contains(where: { $0.balance != 0 }) {
+            for (text, row) in known.rows { candidates[name]?.rows[text]?.balance += row.balance }
+            other.candidates[name] = known.withoutBalances
         }
     }
 
@@ -129,18 +165,27 @@ final class RestoredRows {
         known.rows[text, default: Candidate(transaction: transaction, isRemoved: isBefore)].balance += isBefore ? 1 : -1
     }
 
-    private struct Output: ReversedOutput {
+    private struct Output: SharedOutput {
         let search: RestoredRows
+        /// Takes the balances after each work unit; nil if there is only one thread.
+        var total: (search: RestoredRows, queue: WorkQueue)?
+        var number: Int = 0
         var tables = UndoTableCache(comparesAll: false)
 
         static var takesTables: Bool { false }
+        mutating func begin(_ number: Int) { self.number = number }
         mutating func enter(_ format: FileFormat) { tables.removeAll() }
         func beginStatement() {}
         func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {}
         func makeRoom() {}
         func endStatement() {}
         func endTransaction() { search.transaction += 1 }
-        func finish() {}
+
+        func finish() throws(ToolError) {
+            guard let total else { return }
+            try total.queue.awaitTurn(of: number)
+            total.search.moveBalances(from: search)
+        }
 
         mutating func undo(_ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
             if !search.tables.isEmpty { try search.examine(event, plan, tables.table(plan)) }
