@@ -171,7 +171,31 @@ import Testing
         var undo = try Self.engine(blockBytes: 1 << 18)
         undo.rows.changes = [.insert]
         let folder = try TemporaryFolder()
-        let plan = try undo.examine([try folder.write(script.bytes)]).plan
+        let (plan, verdict) = try undo.examine([try folder.write(script.bytes)])
         #expect(plan.maySplitTransactions)
+        #expect(verdict.transactionCount == 1 && verdict.rowEventCount == 1)
+        #expect(!verdict.warnings.contains { $0.hasPrefix("no row matches") })
+    }
+
+    @Test(arguments: [1, 2] as [UInt8])
+    func `a condition on the later name of a column does not hide the obstacle of a matching row`(value: UInt8) throws {
+        var script = BinlogScript()
+        script.begin()
+        script.table(1, "accounts", [.tiny("id"), .tiny("old"), .tiny("n")])
+        script.rows(.deleteRows, 1, columnCount: 3, [[1, 1, 0]])
+        script.commit()
+        // This row cannot be restored, because its image lacks a column.
+        script.begin()
+        script.table(1, "accounts", [.tiny("id"), .tiny("old"), .tiny("n")])
+        script.rows(.deleteRows, 1, columnCount: 3, columns: [0b011], [[2, value]])
+        script.commit()
+        script.gtid()
+        script.query("ALTER TABLE accounts RENAME COLUMN old TO v")
+        var undo = try Self.engine(blockBytes: 1 << 18)
+        undo.rows.changes = [.delete]
+        let folder = try TemporaryFolder()
+        let verdict = try undo.examine([try folder.write(script.bytes)]).verdict
+        #expect(verdict.outcome == (value == 1 ? .irreversible : .reversible))
+        #expect(verdict.transactionCount == (value == 1 ? 2 : 1))
     }
 }

@@ -149,8 +149,7 @@ extension UndoEngine {
         plan.history = schema?.history ?? preflight.planner.definitions.history
         if schema == nil { plan.naming = plan.history }
         let undone = preflight.planner.undone
-        let hasAlteredTables = preflight.planner.hasAlteredTables
-        if hasAlteredTables { try examineAltered(plan, &verdict, blockedTables: undone.blocked) }
+        if preflight.planner.hasAlteredTables { try examineAltered(plan, &verdict, blockedTables: undone.blocked) }
         for table in schema?.ignoredFormerTables ?? [] where verdict.needsSchema(for: table) {
             let name = table.database.isEmpty ? SQLText.identifier(table.table) : table.quoted
             verdict.warn(
@@ -166,12 +165,8 @@ extension UndoEngine {
                 "a generated column, index or CHECK constraint of \(table) depends on the time zone in which its rows were written, "
                     + "which the binlog does not record: \(zoneAdvice)")
         }
-        if !findings.keptTables.isEmpty {
-            plan.keepsLaterRows = true
-            // The planner does not know which rows match. In an altered table, the later passes may select other rows than the threads
-            // have, because they also know the later names of its columns.
-            plan.maySplitTransactions = findings.splitsTransaction || hasAlteredTables
-        }
+        // The planner does not know which rows match.
+        if !findings.keptTables.isEmpty { (plan.keepsLaterRows, plan.maySplitTransactions) = (true, findings.splitsTransaction) }
         (plan.inexactStatements, plan.filledBySQL) = (findings.inexactStatements, findings.filledBySQL)
         try completeOutput(of: &plan, findings, preflight.planner, &verdict)
         if verdict.transactionCount > 0, !mode.isOnline, !isGuarded {

@@ -433,8 +433,11 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
         var judged = JudgedPlan(isWanted: isWanted(plan.table))
         if judged.isWanted, Output.takesMigratedRows { judged.migration = migrations.migration(of: plan.table) }
         if judged.isWanted, hasConditions {
+            var map = plan.table
+            // A condition may use a later name of a column. The threads that follow the preflight must select the same rows as later passes.
+            if options.history == nil { map.fate = (options.schema?.history ?? options.naming)?.change(of: map, at: order) }
             // A column that cannot be compared was refused when the table was first read.
-            if case .matching(let condition)? = try? filter.rows(of: plan.table) { judged.condition = condition }
+            if case .matching(let condition)? = try? filter.rows(of: map) { judged.condition = condition }
             judged.isWanted = judged.condition != nil
         }
         judgedPlans.insert(judged, for: plan)
