@@ -107,6 +107,24 @@ import Testing
         #expect(text.contains(column == 0 ? "SET `id`=2, `price`=20 WHERE" : "SET `price`=20, `stock`=5 WHERE"))
     }
 
+    @Test("the decimals of a FLOAT count only in rows in which it is restored, in any order of the rows", arguments: [false, true])
+    func decimals(isReversed: Bool) throws {
+        func image(_ id: UInt8, _ number: Float, _ stock: UInt8) -> [UInt8] {
+            var bytes: [UInt8] = [id]
+            bytes.append(littleEndian: number.bitPattern)
+            return bytes + [stock]
+        }
+        let changed: [[UInt8]] = [image(1, 1.5, 5), image(1, 2, 5)]
+        let unchanged: [[UInt8]] = [image(2, 1.125, 5), image(2, 1.125, 4)]
+        var script = BinlogScript()
+        script.begin()
+        script.table(1, "a", [.tiny("id"), .float("price"), .tiny("stock")])
+        script.rows(.updateRows, 1, columnCount: 3, isReversed ? unchanged + changed : changed + unchanged)
+        script.commit()
+        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        #expect(text.contains("(NUMERIC_SCALE<1) IS NOT TRUE"))
+    }
+
     @Test("a table must be able to roll back, unless each of its transactions has one row", arguments: [[1], [2], [1, 1]], [false, true])
     func withoutRollback(rowsOfEvents: [UInt8], isOneTransaction: Bool) throws {
         var script = BinlogScript()

@@ -119,6 +119,8 @@ struct ValueSurvey {
                 floats[index] = float
             }
             guard let place = float.place, let number = row.before(place).floatingPoint else { continue }
+            // An unchanged value is not restored. If it counted, the result would depend on the rows that this thread has seen before.
+            if isUpdate, !row.changes(column: float.column) { continue }
             while float.decimals < Self.unlimitedDecimals, !Self.survives(number, in: float) {
                 float.decimals += 1
                 float.power = Self.powers[min(float.decimals, Self.unlimitedDecimals - 1)]
