@@ -33,7 +33,7 @@ adoption_part() {
     goes_on
     start_machine db1
     start_durable_database db1
-    with 's/db3/db1/g' run desk docs/guides/replace-server.md "Replace a server" 1
+    with 's/db3/db1/g' run desk docs/guides/replace-server.md "Add or replace a server" 1
     check_adopted
     run desk docs/guides/install.md "Quick start" 4
     prints 'nothing was changed'

@@ -52,7 +52,7 @@ END
     prints "was promoted to replace $server"
 
     say "Copy the data of another server"
-    with "s/db3/$server/g; s/ --login root//" run desk docs/guides/replace-server.md "Replace a server" 1
+    with "s/db3/$server/g; s/ --login root//" run desk docs/guides/replace-server.md "Add or replace a server" 1
     with "s/db1/$server/" run desk docs/guides/rejoin.md "A server is held" 1
     check_failover
 }

@@ -163,7 +163,7 @@ with_second_writer() {
     run desk "$runbook_servers" "A server is held" 1
     # The replica has applied other transactions since, so it needs a copy.
     expected=1 run desk "$runbook_servers" "A server is held" 2
-    with 's/ --login root//' run desk docs/guides/replace-server.md "Replace a server"
+    with 's/ --login root//' run desk docs/guides/replace-server.md "Add or replace a server"
 }
 
 # All machines share one disk, so none of them can have a full one.
