@@ -17,6 +17,7 @@ runbook_part() {
     job "make room on a disk, and restart the proxy" purge_and_restart_proxy
     job "the primary is gone" without_primary
     job "leave a primary by force" force_failover
+    job "two nodes return after a recovery" with_old_cluster
     job "one node loses its data, then two, then all" without_data
 
     # The comparison begins with db1.
@@ -53,8 +54,8 @@ upgrade_shop() {
     wait_for 30 "the new release" shop_reports "^version +$(dpkg-deb --field "$package" Version),"
 }
 
-# shop_reports PATTERN: whether the status has it, whatever the exit code is.
-shop_reports() { grep -qE -- "$1" <<<"$(at_desk 'kingbus-ctl -c shop status')"; }
+# shop_reports PATTERN [MACHINE]: whether the status has it, whatever the exit code is.
+shop_reports() { grep -qE -- "$1" <<<"$(at_desk "kingbus-ctl -c shop status${2:+ --admin https://$2:8707}")"; }
 
 # wake_up CODE: waits for an alert, and reads it as the runbook begins.
 wake_up() {
@@ -209,6 +210,21 @@ force_failover() {
     run_sql "$primary" "$runbook_servers" "The primary cannot commit" 1
     run desk "$runbook_servers" "The primary cannot commit" 2
     wait_for 30 "the clients to follow" grep -qvx "$primary" "$folder/primary"
+}
+
+with_old_cluster() {
+    local machine
+    stop_nodes kb1 kb2
+    run kb3 docs/guides/lost-nodes.md "A majority of the nodes is lost"
+    goes_on
+    for machine in kb1 kb2; do on "$machine" systemctl start --no-block kingbus@shop; done
+    for machine in kb1 kb2; do wait_for 60 "$machine to find the recovery" shop_reports '\[cluster_replaced\]' "$machine"; done
+    # It exits with code 2 if a replica has not found a node yet.
+    expected='[02]' run desk "$runbook_risks" "The old cluster returns"
+    for machine in kb1 kb2; do
+        prints "^node $machine: its cluster was replaced"
+        wait_for 60 "$machine to serve" serves "$machine"
+    done
 }
 
 # empty_nodes MACHINE…
