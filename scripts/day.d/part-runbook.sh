@@ -52,6 +52,7 @@ upgrade_shop() {
         check_adopted
     done
     wait_for 30 "the new release" shop_reports "^version +$(dpkg-deb --field "$package" Version),"
+    inline desk CHANGELOG.md 'kingbus-ctl apply shop/shop.yaml'
 }
 
 # shop_reports PATTERN [MACHINE]: whether the status has it, whatever the exit code is.

@@ -28,6 +28,8 @@ upgrade_part() {
     check
 
     say "Upgrade one node after the other, the leader last"
+    # The changelog asks for a limit before the upgrade.
+    run desk docs/guides/cluster.md Retention 1 'retention set'
     leader=kb$(cluster_status | awk '/^leader/ { print $2 }' | tr -dc 0-9)
     level=$(feature_level)
     # As in the example, with other releases and nodes.
