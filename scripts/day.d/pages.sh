@@ -104,7 +104,8 @@ run_lines() {
 }
 
 # show_output: prints what the last command printed, indented.
-show_output() { printf '      %s\n' "${output//$'\n'/$'\n'      }"; }
+# shellcheck disable=SC2001 # bash's own substitution needs minutes for a megabyte
+show_output() { sed 's/^/      /' <<<"$output"; }
 
 # run_sql MACHINE PAGE HEADING [BLOCK [PATTERN]]: runs SQL statements of a page as MySQL's administrator on that machine.
 run_sql() {
