@@ -190,7 +190,9 @@ final class Pipeline: @unchecked Sendable {
             note(error, at: work.number)
             counted.transactions.removeAll { $0.lastOffset >= error.offset ?? 0 }
         }
-        if resizesBatches, let fitting = work.fittingBytes(undrainedByteCount: sink.count) { monitor.locked { targetBytes = fitting } }
+        if resizesBatches, let fitting = work.fittingBytes(forOutput: Printer.sinkBytes / 2, undrainedByteCount: sink.count) {
+            monitor.locked { targetBytes = fitting }
+        }
         let isTurn = monitor.locked {
             while turn != work.number, sparePrinted.isEmpty { monitor.wait() }
             if turn == work.number { return true }

@@ -71,12 +71,12 @@ final class EventBatch: @unchecked Sendable {
     /// The number of bytes in it.
     var byteCount: Int { bytes.count + context.count + commentByteCount }
 
-    /// The size of a batch of similar events whose output fills half of a printer's memory; nil if this batch has no events.
+    /// The size of a batch of similar events whose output has a wanted size; nil if this batch has no events.
     ///
-    /// - Parameter undrainedByteCount: the bytes of its output that are still in that memory.
-    func fittingBytes(undrainedByteCount: Int) -> Int? {
+    /// - Parameter undrainedByteCount: the bytes of its output that are still in the printer's memory.
+    func fittingBytes(forOutput wantedByteCount: Int, undrainedByteCount: Int) -> Int? {
         guard bytes.count > 0 else { return nil }
-        let fitting = bytes.count * (Printer.sinkBytes / 2) / max(1, drainedByteCount + undrainedByteCount)
+        let fitting = bytes.count * wantedByteCount / max(1, drainedByteCount + undrainedByteCount)
         return min(max(fitting, Self.minTargetBytes), Self.wantedBytes)
     }
 
