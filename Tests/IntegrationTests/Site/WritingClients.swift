@@ -181,9 +181,14 @@ final class WritingClients: Sendable {
     /// - Parameter former: a server whose commits do not count.
     func firstCommit(after time: ContinuousClock.Instant, notAt former: String? = nil) async throws -> Commit {
         var first: Commit?
-        try await eventually("a commit" + (former.map { " at another server than \($0)" } ?? "")) {
-            first = commits(after: time).first { $0.server != former }
-            return first != nil
+        do {
+            try await eventually("a commit" + (former.map { " at another server than \($0)" } ?? "")) {
+                first = commits(after: time).first { $0.server != former }
+                return first != nil
+            }
+        } catch {
+            guard let site = site as? Site else { throw error }
+            throw CommandFailed(description: "\(error); \(waitingCount) clients wait; \(site.cluster.logs)")
         }
         return try #require(first)
     }
