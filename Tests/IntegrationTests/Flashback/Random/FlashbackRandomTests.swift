@@ -32,9 +32,10 @@ extension IntegrationTests {
 
         @Test("an undo after later writes gives the model's rows, or stops at an obstacle with nothing wrong")
         func busy() async throws {
-            // One of the two releases logs cascades.
+            // One of the two releases logs cascades. Without 8.4, seed 13 is the first that binlog output undoes after later writes.
             let run = RandomRun(
-                filter: "RandomFlashback/busy", casesPerSeed: 1, ordinarySeeds: { [.v84, .newest].contains($0.release) ? 10 : 0 },
+                filter: "RandomFlashback/busy", casesPerSeed: 1,
+                ordinarySeeds: { $0.release == .newest ? 13 : $0.release == .v84 ? 10 : 0 },
                 variesLetterCase: false)
             let tallies = try await run.run { (seed, site, tally: inout BusyTally) in
                 let test = BusyCase(seed: seed, on: site.server.tested)
