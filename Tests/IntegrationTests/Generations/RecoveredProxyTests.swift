@@ -37,7 +37,7 @@ extension IntegrationTests {
             try await eventually("the proxy to poll the copy") { try await new.text("/v1/status").contains(":\(proxy.writers)") }
             #expect(try await site.commit(1, through: proxy) == "db1")
             #expect(try await new.get("/v1/servers/db1/primary").status == 503)
-            #expect(try await !new.text("/v1/primary").contains("db1"))
+            #expect(try await new.namesNoPrimary())
             #expect(!proxy.log.contains("there is no primary"), "\(proxy.log)")
 
             try await site.settleReplicas()
@@ -46,7 +46,7 @@ extension IntegrationTests {
             try await new.waitToReport("the command that goes on") { $0.alerts.contains { $0.hint.contains("failover --force --to db2") } }
             try await site.cluster.control("failover", "--force", "--to", "db2", "--yes")
             #expect(try await site.commit(2, through: proxy) == "db2")
-            try await eventually("the proxy to save its primary") { proxy.saved.contains(/"server":\{[^}]*db2/) }
+            try await eventually("the proxy to save its primary") { proxy.saved.contains(/"server":\{[^}]*"db2"/) }
 
             // Now only the proxy can inform the old cluster.
             await proxy.kill()
@@ -60,7 +60,7 @@ extension IntegrationTests {
                 if program == nil {
                     try await node.waitToReport("its replacement") { $0.alerts.contains { $0.code == "cluster_replaced" } }
                     #expect(try await node.get("/v1/servers/db1/primary").status == 503)
-                    #expect(try await !node.text("/v1/primary").contains("db1"))
+                    #expect(try await node.namesNoPrimary())
                 } else {
                     #expect(try await node.text("/v1/routing?epoch=\(Int(Date.now.timeIntervalSince1970))").contains(#""confirmed":false"#))
                     try await eventually("the proxy to poll \(node.name)") {
@@ -108,7 +108,7 @@ extension IntegrationTests {
             try await proxy.waitToLead(proxy.readers, to: "db2")
             #expect(try await site.commit(2, through: proxy) == "db2")
             #expect(try await site["db1"].value("SELECT @@read_only") == "0")
-            try await eventually("the proxy to save the promotion") { proxy.saved.contains(/"primary":\{[^{}]*db2/) }
+            try await eventually("the proxy to save the promotion") { proxy.saved.contains(/"primary":\{[^{}]*"db2"/) }
             await proxy.kill()
             try await proxy.start()
             #expect(try await site.commit(3, through: proxy) == "db2")
@@ -184,6 +184,12 @@ extension Site {
 
 extension NodeProcess {
     fileprivate func text(_ path: String) async throws -> String { String(decoding: try await get(path).body, as: UTF8.self) }
+
+    /// The answer is decoded, because the cluster's random UUID in it can contain a name like db1.
+    fileprivate func namesNoPrimary() async throws -> Bool {
+        let primary = try JSONDecoder().decode(ServersReport.Primary.self, from: try await get("/v1/primary").body)
+        return primary.server == nil && primary.step == "closed"
+    }
 }
 
 extension MySQLServer {
