@@ -68,7 +68,7 @@ extension MySQLConnection {
     }
 
     /// The account lacks the privilege, or the server lacks the database, table or column. Older servers do not need them.
-    private static let missingDigestErrors: Set<UInt16> = [1044, 1049, 1054, 1142, 1143, 1146]
+    private static let missingDigestErrors: Set<UInt16> = [1044, 1049, 1054, 1142, 1143, 1146, 1227]
 
     /// When a statement with a RENAME last named each table, by the names in lower case. The data dictionary does not record that, but
     /// performance_schema has the statements since the server's start.
