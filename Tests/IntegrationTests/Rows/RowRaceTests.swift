@@ -23,6 +23,7 @@ extension IntegrationTests {
         }
 
         private static let toggle = "UPDATE switches SET is_on = NOT is_on WHERE id = 1"
+        private static let xaToggle = ["XA START 'r'", toggle, "XA END 'r'"]
         private static let swap = "RENAME TABLE switches TO spare, standby TO switches, spare TO standby"
         private static let schema = """
             CREATE DATABASE race; USE race;
@@ -51,7 +52,13 @@ extension IntegrationTests {
             Race(name: "two tables swap twice", table: "switches", key: ["1"], there: [swap], back: [swap], verdict: .undecided),
             Race(
                 name: "an XA transaction was prepared earlier", table: "switches", key: ["1"],
-                before: ["XA START 'r'", toggle, "XA END 'r'", "XA PREPARE 'r'"], there: ["XA COMMIT 'r'"], foolsReads: false),
+                before: xaToggle + ["XA PREPARE 'r'"], there: ["XA COMMIT 'r'"], foolsReads: false),
+            Race(
+                name: "XA transactions change a value back", table: "switches", key: ["1"],
+                there: xaToggle + ["XA PREPARE 'r'", "XA COMMIT 'r'"], back: xaToggle + ["XA PREPARE 'r'", "XA COMMIT 'r'"]),
+            Race(
+                name: "they commit in one phase", table: "switches", key: ["1"], there: xaToggle + ["XA COMMIT 'r' ONE PHASE"],
+                back: xaToggle + ["XA COMMIT 'r' ONE PHASE"]),
             Race(
                 name: "the key is a date", table: "days", key: ["2030-01-01"], there: ["UPDATE days SET n = 1"],
                 back: ["UPDATE days SET n = 0"], verdict: .undecided),
@@ -187,6 +194,19 @@ extension IntegrationTests {
                 round = try pair.round(about: ["2"], of: "switches")
                 try writer.query(Self.toggle)
                 #expect(try pair.advance(&round) == [.differs(.changed)])
+
+                // An XA transaction that is only prepared or is rolled back does not rewrite it, whichever XIDs commit later.
+                let prepare = ["XA START 'r'", "UPDATE switches SET is_on = 7 WHERE id = 2", "XA END 'r'", "XA PREPARE 'r'"]
+                let reuse = ["XA ROLLBACK 'r'"] + Self.xaToggle + ["XA PREPARE 'r'", "XA COMMIT 'r'"]
+                let other = try pair.connect(to: pair.primary)
+                for statements in [prepare + reuse, prepare] {
+                    round = try pair.round(about: ["2"], of: "switches")
+                    for statement in statements { try writer.query(statement) }
+                    for statement in ["XA START 's'", Self.toggle, "XA END 's'", "XA PREPARE 's'", "XA COMMIT 's'"] {
+                        try other.query(statement)
+                    }
+                    #expect(try pair.advance(&round) == [.undecided])
+                }
             }
         }
 

@@ -8,7 +8,7 @@ struct LogEvidence {
         case untouched
         /// Its row may have changed, and a replica may have kept a wrong part of it.
         case touched
-        /// An event has the whole row. A strict replica stores that row, or its applier stops.
+        /// A committed event has the whole row. A strict replica stores that row, or its applier stops.
         case rewritten
     }
 
@@ -28,8 +28,10 @@ struct LogEvidence {
     private var traces: [LoggedKey: Trace] = [:]
     /// Whether something may have changed any row.
     private var isOpaque = false
-    /// The rows of an XA transaction are in the log before it is known whether it commits.
-    private var isInXA = false
+    /// The XID of the current transaction, if that is an XA transaction; empty if it cannot be read.
+    private var xid: [UInt8]?
+    /// The keys whose whole rows each XA transaction has. They are in the log before it is known whether it commits.
+    private var uncommitted: [[UInt8]: Set<LoggedKey>] = [:]
     /// Nil until the first FORMAT_DESCRIPTION.
     private var decoder: RowDecoder?
     /// The watched tables of the current transaction, by their ids.
@@ -64,8 +66,9 @@ struct LogEvidence {
         let isWhole = event.byteCount == Int(header.eventLength)
         switch header.type {
         case .formatDescription: decoder = RowDecoder(format: try FormatDescriptionEvent(decoding: event))
-        case .gtid, .gtidTagged: (isInXA, watched) = (false, [:])
+        case .gtid, .gtidTagged: (xid, watched) = (nil, [:])
         case .query: if isWhole { add(statement: try QueryEvent(decoding: event, checksum: checksum).query) } else { addUnknown() }
+        case .xaPrepare: if let xid, try XAPrepareEvent(decoding: event, checksum: checksum).isOnePhase { commit(xid) }
         case .incident, .executeLoadQuery: addUnknown()
         case .tableMap where !traces.isEmpty:
             guard let map = try decoder?.addTable(event, checksum: checksum) else { return addUnknown() }
@@ -85,7 +88,7 @@ struct LogEvidence {
         let words = StatementWords(statement)
         switch StatementClass(words) {
         case .boundary, .savepoint, .maintenance, .privileges: break
-        case .xa: isInXA = true
+        case .xa: add(step: XAStatement(statement))
         case .account: if name.table.isEmpty { addUnknown() }
         case .definition:
             let text = String(decoding: statement.array, as: UTF8.self).lowercased()
@@ -99,6 +102,19 @@ struct LogEvidence {
         // A statement can change any table through a trigger or a function.
         case .rollback, .other: addUnknown()
         }
+    }
+
+    private mutating func add(step: XAStatement?) {
+        switch step {
+        case .start(let name)?: (xid, uncommitted[name]) = (name, nil)
+        case .commit(let name)?: commit(name)
+        case .rollback(let name)?: uncommitted[name] = nil
+        case nil: if xid == nil { (xid, uncommitted[[]]) = ([], nil) }
+        }
+    }
+
+    private mutating func commit(_ name: [UInt8]) {
+        for key in uncommitted.removeValue(forKey: name) ?? [] { traces[key] = .rewritten }
     }
 
     private mutating func add(_ row: borrowing RowReader, of table: TableName) {
@@ -115,7 +131,7 @@ struct LogEvidence {
         guard table == name else { return }
         guard event.columnCount == columnCount else { return addUnknown() }
         let isFull = (event.hasAfter ? row.afterCount : row.beforeCount) == columnCount && event.action != .partialUpdate
-        let trace: Trace = isFull && isExact && !isInXA ? .rewritten : .touched
+        let trace: Trace = isFull && isExact && xid == nil ? .rewritten : .touched
         var (old, new) = (LoggedKey(), LoggedKey())
         for column in matchedColumns {
             let before = Self.bytes(at: column.place, in: row, isAfter: false)
@@ -125,7 +141,11 @@ struct LogEvidence {
             old.append(Self.normalized(first, of: column))
             new.append(Self.normalized(after ?? first, of: column))
         }
-        for key in [old, new] { if let known = traces[key] { traces[key] = max(known, trace) } }
+        for key in [old, new] {
+            guard let known = traces[key] else { continue }
+            traces[key] = max(known, trace)
+            if isFull, isExact, let xid { uncommitted[xid, default: []].insert(key) }
+        }
     }
 
     /// Nil if the image lacks the column.
