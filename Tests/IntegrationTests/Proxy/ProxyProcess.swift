@@ -50,8 +50,10 @@ final class ProxyProcess: Sendable {
     func restart() async throws {
         func starts() -> Int { log.components(separatedBy: "writers connect to").count }
         let before = starts()
-        process.withLock { $0 }?.signal(SIGHUP)
-        try await eventually("the proxy to start again") { starts() > before }
+        let manager = process.withLock { $0 }
+        manager?.signal(SIGHUP)
+        try await eventually("the proxy to start again, or to end") { starts() > before || manager?.isRunning != true }
+        guard starts() > before else { throw CommandFailed(description: "the proxy does not start again: \(log)") }
     }
 
     /// Returns when it listens.
