@@ -12,18 +12,23 @@ import Testing
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 2)
         let turns = AcceptTurns()
         let accepted = Mutex<[(thread: Int, channel: any Channel)]>([])
+        let known = Mutex<[any Channel]>([])
+        let othersListen = Mutex<[EventLoopFuture<Bool>]>([])
         var sockets = ListeningSockets()
         let descriptor = try sockets.take(try SocketAddress(ipAddress: "127.0.0.1", port: 0))
         var listeners: [any Channel] = []
         for (thread, loop) in group.makeIterator().enumerated() {
             let bootstrap = ServerBootstrap(group: loop).serverChannelOption(.autoRead, value: false).childChannelInitializer { channel in
                 turns.count(channel, at: thread)
+                let answer = known.withLock { $0[1 - thread] }.getOption(.autoRead)
+                othersListen.withLock { $0.append(answer) }
                 accepted.withLock { $0.append((thread, channel)) }
                 return loop.makeSucceededVoidFuture()
             }
             listeners.append(try await bootstrap.withBoundSocket(dup(descriptor)).get())
         }
         close(descriptor)
+        known.withLock { [listeners] in $0 = listeners }
         turns.begin(with: listeners)
         let port = UInt16(try #require(listeners[0].localAddress?.port))
 
@@ -47,6 +52,7 @@ import Testing
             counts[thread] += 1
             #expect(abs(counts[0] - counts[1]) <= AcceptTurns.maxLead + 1)
         }
+        for answer in othersListen.withLock({ $0 }) { #expect(try await !answer.get(), "a thread listens while another one accepts") }
         for client in clients { client.channel.close(promise: nil) }
         try await group.shutdownGracefully()
     }

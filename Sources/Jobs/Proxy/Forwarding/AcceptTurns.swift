@@ -40,7 +40,10 @@ final class AcceptTurns: Sendable {
             }
             return (state.listeners, before, state.turn)
         }
-        if after != thread { _ = listeners[thread].setOption(.autoRead, value: false) }
-        if after != before { _ = listeners[after].setOption(.autoRead, value: true) }
+        guard after != before else { return }
+        _ = listeners[thread].setOption(.autoRead, value: false)
+        // This thread accepts a few more clients before it runs a task. If the next one woke up for such a client and found none, it would fail an
+        // assertion of the library.
+        listeners[thread].eventLoop.execute { _ = listeners[after].setOption(.autoRead, value: true) }
     }
 }
