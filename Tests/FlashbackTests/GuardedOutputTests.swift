@@ -125,6 +125,24 @@ import Testing
         #expect(text.contains("(NUMERIC_SCALE<1) IS NOT TRUE"))
     }
 
+    @Test(
+        "a DOUBLE needs the decimals of its longest value, in any order of the rows",
+        arguments: [[0.11, 3e-23], [3e-23, 0.11]] as [[Double]])
+    func longestDouble(numbers: [Double]) throws {
+        var script = BinlogScript()
+        script.begin()
+        script.table(1, "a", [.tiny("id"), .double("price")])
+        let images = numbers.enumerated().map { id, number in
+            var bytes = [UInt8(id)]
+            bytes.append(littleEndian: number.bitPattern)
+            return bytes
+        }
+        script.rows(.deleteRows, 1, columnCount: 2, images)
+        script.commit()
+        let text = String(decoding: try TemporaryFolder().undo(script, UndoEngine(output: .sql), isPlain: false), as: UTF8.self)
+        #expect(text.contains("(NUMERIC_SCALE<23) IS NOT TRUE"))
+    }
+
     @Test("a table must be able to roll back, unless each of its transactions has one row", arguments: [[1], [2], [1, 1]], [false, true])
     func withoutRollback(rowsOfEvents: [UInt8], isOneTransaction: Bool) throws {
         var script = BinlogScript()

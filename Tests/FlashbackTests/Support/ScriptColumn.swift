@@ -18,6 +18,7 @@ struct ScriptColumn {
 
     /// Four bytes.
     static func float(_ name: String) -> ScriptColumn { ScriptColumn(name: name, type: .float, metadata: [4]) }
+    static func double(_ name: String) -> ScriptColumn { ScriptColumn(name: name, type: .double, metadata: [8]) }
 
     /// Four bytes: seconds since 1970.
     static func timestamp(_ name: String) -> ScriptColumn { ScriptColumn(name: name, type: .timestamp2, metadata: [0]) }

@@ -121,21 +121,24 @@ struct ValueSurvey {
             guard let place = float.place, let number = row.before(place).floatingPoint else { continue }
             // An unchanged value is not restored. If it counted, the result would depend on the rows that this thread has seen before.
             if isUpdate, !row.changes(column: float.column) { continue }
-            while float.decimals < Self.unlimitedDecimals, !Self.survives(number, in: float) {
-                float.decimals += 1
-                float.power = Self.powers[min(float.decimals, Self.unlimitedDecimals - 1)]
-                (floats[index], decimals[float.column], hasNews) = (float, float.decimals, true)
-            }
+            if Self.survives(number, in: float, power: float.power) { continue }
+            // Rounding can spoil a number with more decimals than it needs, such as 0.11 with 23. So the search begins at 0.
+            let needed = Self.powers.firstIndex { Self.survives(number, in: float, power: $0) } ?? Self.unlimitedDecimals
+            guard needed > float.decimals else { continue }
+            (float.decimals, float.power) = (needed, Self.powers[min(needed, Self.unlimitedDecimals - 1)])
+            (floats[index], decimals[float.column], hasNews) = (float, needed, true)
         }
         if hasNews { floats.removeAll { $0.decimals == Self.unlimitedDecimals } }
         return hasNews
     }
 
-    /// Whether a column with so many decimals stores a number unchanged. A server rounds only the fraction: see `Field_real::truncate`.
+    /// Whether a column stores a number unchanged. A server rounds only the fraction: see `Field_real::truncate`.
+    ///
+    /// - Parameter power: 10 to the power of the column's decimals.
     @inline(__always)
-    private static func survives(_ number: Double, in float: FloatColumn) -> Bool {
+    private static func survives(_ number: Double, in float: FloatColumn, power: Double) -> Bool {
         let whole = number.rounded(.down)
-        let stored = whole + ((number - whole) * float.power).rounded(.toNearestOrEven) / float.power
+        let stored = whole + ((number - whole) * power).rounded(.toNearestOrEven) / power
         return float.isSingle ? Float(stored) == Float(number) : stored == number
     }
 }
