@@ -135,6 +135,26 @@ extension IntegrationTests {
             try await Judge(of: site).waitUntilHealthy()
         }
 
+        @Test("a server without syncs that is removed while it is down returns as suspect after a crash, and not after a shutdown")
+        func removedWhileDown() async throws {
+            let site = try await Site.forFailover(count: 3)
+            try await site.insist("failover", "auto", "off")
+            let primary = site[try await site.settleServers()]
+            let replicas = site.servers.filter { $0 !== primary }
+            let (stopped, crashed) = (replicas[0], replicas[1])
+            for replica in replicas {
+                try await site.relax("sync_binlog = 0", at: replica)
+                if replica === stopped { try await replica.stop() } else { await replica.kill() }
+                try await site.insist("servers", "remove", replica.name)
+                try await replica.start()
+                let url = site.url(of: replica.name, user: "kingbus")
+                try await site.insist("servers", "add", replica.name, url, "--password-file", site.folder.path("password"))
+            }
+            try await site.waitToSuspect(crashed.name)
+            #expect(try await site.node.get("/v1/servers/\(crashed.name)/replica").status == 503)
+            try await eventually("readers") { try await site.node.get("/v1/servers/\(stopped.name)/replica").status == 200 }
+        }
+
         @Test("a replica whose relay log is torn fetches it again, and keeps its delay")
         func tornRelayLog() async throws {
             let site = try await Site.forFailover(options: ["--relay-log=relay"])

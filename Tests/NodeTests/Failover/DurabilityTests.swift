@@ -80,12 +80,36 @@ import Testing
         #expect(isRemoved && accepted == .synced)
     }
 
+    @Test(arguments: [false, true]) func `a removed server keeps its run without syncs, unless it becomes the primary`(isLast: Bool) throws
+    {
+        var settings = isLast ? ClusterSettings(segmentSize: 1 << 20) : ServerSamples.settings()
+        settings.featureLevel = .nine
+        _ = Self.register("down", as: "old", in: &settings)
+        let isRemoved = settings.changeDurability(of: "old", from: .synced, to: .unsynced(Self.run)) && settings.unregister("old")
+        let bytes = settings.encoded()
+        settings = try ClusterSettings(decoding: bytes.span.bytes)
+        let returned = Self.register("down", as: "new", in: &settings)
+        #expect(isRemoved && returned == (isLast ? .synced : .unsynced(Self.run)))
+    }
+
     @Test func `only the last removed suspect servers are recorded`() {
         var settings = ServerSamples.settings { $0.featureLevel = .nine }
         for number in 0...FailoverSettings.maxServers { Self.removeSuspect("crashed\(number)", from: &settings) }
         let oldest = Self.register("crashed0", as: "oldest", in: &settings)
         let next = Self.register("crashed1", as: "next", in: &settings)
         #expect(oldest == .synced && next == .suspect)
+    }
+
+    @Test func `removed servers that may not have crashed do not displace a suspect one`() {
+        var settings = ServerSamples.settings { $0.featureLevel = .nine }
+        Self.removeSuspect("crashed", from: &settings)
+        for number in 0...FailoverSettings.maxServers {
+            _ = Self.register("down\(number)", as: "old", in: &settings)
+            let isRemoved = settings.changeDurability(of: "old", from: .synced, to: .unsynced(Self.run)) && settings.unregister("old")
+            #expect(isRemoved)
+        }
+        let returned = Self.register("crashed", as: "new", in: &settings)
+        #expect(returned == .suspect)
     }
 
     @Test func `below level 9, the removal of a suspect server stores nothing new`() {

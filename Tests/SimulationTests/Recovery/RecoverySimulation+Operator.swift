@@ -281,8 +281,8 @@ extension RecoverySimulation {
         let new = RegisteredServer(name: known.name, url: known.url, sealedPassword: [], serverUUID: known.serverUUID)
         cluster.commit(at: now) { settings in
             guard settings.unregister(new.name) else { return false }
+            settings.failover.forgetRemoval(of: new.serverUUID)
             settings.register(new, at: wallClock)
-            _ = settings.changeDurability(of: new.name, from: .suspect, to: .synced)
             return settings.recordComparison(of: new.name)
         }
     }

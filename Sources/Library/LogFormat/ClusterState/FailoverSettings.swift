@@ -30,9 +30,8 @@ public struct FailoverSettings: Hashable, Sendable {
     var covers: [String: GTIDSet] = [:]
     /// By `server_uuid`: what was ``RegisteredServer/unchecked`` when that server was removed. No set is empty.
     package internal(set) var uncheckedAtRemoved: [String: GTIDSet] = [:]
-    /// The `server_uuid` of the last ``maxServers`` servers that were removed while they were ``Durability/suspect``, the newest last.
-    /// Below feature level 9, nothing is recorded.
-    var removedSuspects: [String] = []
+    /// At most ``maxServers``, the newest last. Below feature level 9, nothing is recorded.
+    var removed: [RemovedServer] = []
 
     package var policy = FailoverPolicy()
     /// Ordered by the server's name. One that has ended stays until a leader removes it, so use ``maintenance(of:at:)``.
@@ -250,8 +249,8 @@ extension ClusterSettings {
             failover.update(server.name) { $0 = server }
         } else {
             failover.uncheckedAtRemoved[server.serverUUID] = nil
-            if failover.removedSuspects.contains(server.serverUUID) { server.durability = .suspect }
-            failover.removedSuspects.removeAll { $0 == server.serverUUID }
+            server.durability = failover.initialDurability(of: server.serverUUID)
+            failover.forgetRemoval(of: server.serverUUID)
             failover.servers.append(server)
             failover.servers.sort { $0.name < $1.name }
         }
@@ -285,9 +284,7 @@ extension ClusterSettings {
     public mutating func unregister(_ name: String) -> Bool {
         guard mayUnregister(name) else { return false }
         if let server = failover[name], !server.unchecked.isEmpty { failover.uncheckedAtRemoved[server.serverUUID] = server.unchecked }
-        if featureLevel >= .nine, let server = failover[name], server.durability == .suspect {
-            failover.removedSuspects = Array(failover.removedSuspects.suffix(FailoverSettings.maxServers - 1)) + [server.serverUUID]
-        }
+        if featureLevel >= .nine, let server = failover[name] { failover.recordRemoval(of: server) }
         // The old cluster may have got transactions from it that a reader has, and it may be registered again.
         if failover.awaitsClaim, let server = failover[name] { failover.recovery?.addSources([server.serverUUID], areRegistered: true) }
         failover.servers.removeAll { $0.name == name }
@@ -314,7 +311,7 @@ extension ClusterSettings {
         }
         // These transactions are still needed, because the server may be registered again, or be the upstream.
         (failover.undone, failover.covers, failover.uncheckedAtRemoved) = (old.undone, old.covers, old.uncheckedAtRemoved)
-        (failover.rows, failover.regions.names, failover.removedSuspects) = (old.rows, old.regions.names, old.removedSuspects)
+        (failover.rows, failover.regions.names, failover.removed) = (old.rows, old.regions.names, old.removed)
         return true
     }
 

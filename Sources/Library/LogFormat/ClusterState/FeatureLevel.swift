@@ -49,7 +49,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// Which readers need TLS or a password: ``ClusterSettings`` (fields 41 and 42), ``ClusterSettings/User`` (field 7) and ``TLSSettings``
     /// (field 4). ``ArchiveSettings``: whether it is unencrypted on purpose (field 20).
     /// The users that have been seen to log in: field 44 of ``ClusterSettings``.
-    /// The suspect servers that were removed: field 47 of ``ClusterSettings``.
+    /// The removed servers that could lack rows: field 47 of ``ClusterSettings``.
     /// The list of each ``ImportChannel``: field 46 of ``ClusterSettings``.
     /// The issuers of the servers' certificates: field 15 of ``RegisteredServer``, and field 39 of ``ClusterSettings``.
     /// ``ClusterSettings``: the encryption of the log (fields 37 and 38), the ``RowRecord`` (field 40), and the ``Regions`` (field 43).
@@ -146,7 +146,7 @@ extension ClusterSettings {
         Addition("recording a named replication channel", .nine) { !$0.failover.importChannels.isEmpty },
         Addition("the setting encryption", .nine) { $0.encryption != EncryptionSettings() },
         Addition("recording which users log in", .nine) { !$0.failover.usersSeen.isEmpty },
-        Addition("recording that a removed server is suspect", .nine) { !$0.failover.removedSuspects.isEmpty },
+        Addition("recording that a removed server may lack rows", .nine) { !$0.failover.removed.isEmpty },
         Addition("the comparison of rows", .nine) { $0.failover.rows != RowRecord() },
         Addition("the setting regions", .nine) { $0.failover.regions != Regions() },
         Addition("the detection of a silent host", .nine) { $0.failover.policy.probesHost || $0.failover.primary?.symptom == .silentHost },

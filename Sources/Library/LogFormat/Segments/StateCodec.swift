@@ -75,7 +75,7 @@ extension ClusterSettings {
         static let serverLoginNeedsTLS: UInt16 = 41, checksLocalAccounts: UInt16 = 42
         static let formerPasswords: UInt16 = 33, recoveryHold: UInt16 = 34, cover: UInt16 = 35, recovery: UInt16 = 36
         static let encryptionMode: UInt16 = 37, isEncrypted: UInt16 = 38, rows: UInt16 = 40, regions: UInt16 = 43
-        static let userSeen: UInt16 = 44, removedSuspect: UInt16 = 47
+        static let userSeen: UInt16 = 44, removedServer: UInt16 = 47
     }
     private enum VariableTag { static let name: UInt16 = 1, value: UInt16 = 2 }
     private enum IssuerTag { static let address: UInt16 = 1, issuer: UInt16 = 2 }
@@ -168,7 +168,7 @@ extension ClusterSettings {
         for cover in failover.encodedCovers() { writer.field(Tag.cover, cover) }
         if let recovery = failover.recovery { writer.field(Tag.recovery, recovery.encoded()) }
         for user in failover.usersSeen { writer.field(Tag.userSeen, user) }
-        for serverUUID in failover.removedSuspects { writer.field(Tag.removedSuspect, serverUUID) }
+        for server in failover.removed { writer.field(Tag.removedServer, server.encoded()) }
         if failover.rows != RowRecord() { writer.field(Tag.rows, failover.rows.encoded()) }
         if failover.regions != Regions() { writer.field(Tag.regions, failover.regions.encoded()) }
         if featureLevel > .one { writer.field(Tag.featureLevel, featureLevel.encoded()) }
@@ -224,7 +224,7 @@ extension ClusterSettings {
             case Tag.cover: try failover.decodeCover(value)
             case Tag.recovery: failover.recovery = try Recovery(decoding: value)
             case Tag.userSeen: failover.usersSeen.append(value.string)
-            case Tag.removedSuspect: failover.removedSuspects.append(value.string)
+            case Tag.removedServer: failover.removed.append(try RemovedServer(decoding: value))
             case Tag.rows: failover.rows = try RowRecord(decoding: value)
             case Tag.regions: failover.regions = try Regions(decoding: value)
             case Tag.retiredEpoch: failover.retiredEpoch = try fields.integer(value)

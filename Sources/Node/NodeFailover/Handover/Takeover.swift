@@ -176,8 +176,10 @@ extension ServerSession {
     }
 
     func inventory() throws(ServerTaskError) -> ServerInventory {
-        do throws(ClientError) { return try ServerInventory(ObservedServer(of: connection), over: connection) } catch {
-            throw ServerTaskError(reason: error.reason)
-        }
+        do throws(ClientError) {
+            var facts = try ObservedServer(of: connection)
+            try facts.readStartTime(over: connection)
+            return try ServerInventory(facts, over: connection)
+        } catch { throw ServerTaskError(reason: error.reason) }
     }
 }

@@ -63,6 +63,7 @@ extension ServersAPI {
             guard settings.failover[name]?.isLeaving != false, settings.unregister(name) else {
                 throw AdminError.registeredAgain(name)
             }
+            if !server.mayLackRows(inventory.facts) { settings.failover.forgetRemoval(of: server.serverUUID) }
             if isPrimary, !keepsReplication { settings.formerSettings = [] }
         }
         logger.notice("a MySQL server was detached from Kingbus", metadata: ["name": "\(name)", "address": "\(server.address)"])

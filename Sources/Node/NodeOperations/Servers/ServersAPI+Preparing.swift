@@ -337,9 +337,9 @@ extension ServersAPI: HandoverBackend {
             guard settings.failover.servers.count > 1 || settings.failover[server.name] == nil, settings.unregister(server.name) else {
                 throw AdminError.isPrimary(server.name)
             }
+            // A clone keeps the `server_uuid` of its predecessor.
+            settings.failover.forgetRemoval(of: server.serverUUID)
             settings.register(server, at: UnixTime.now.seconds)
-            // A clone keeps the `server_uuid` of its predecessor, and has been registered as suspect if that one was.
-            _ = settings.changeDurability(of: server.name, from: .suspect, to: .synced)
             settings.failover.recordClone(server, facts)
             _ = settings.recordComparison(of: server.name)
             if keepsMaintenance, let maintenance { settings.failover.begin(maintenance) }
