@@ -35,8 +35,11 @@ extension Failover {
     }
 
     /// Reads a registered server's plugins, settings and replication channel. This changes nothing.
+    /// It takes many queries, so a busy server may need longer than a client waits for one response.
     package func inventory(_ server: RegisteredServer) async throws(NodeError) -> ServerInventory {
-        try await withTarget(server, within: .seconds(4)) { (target) throws(ServerTaskError) in try ServerSession(at: target).inventory() }
+        try await withTarget(server, within: Self.handoverTimeout) { (target) throws(ServerTaskError) in
+            try ServerSession(at: target).inventory()
+        }
     }
 
     /// Makes a replica replicate directly from the primary, instead of from the nodes.

@@ -276,6 +276,18 @@ extension IntegrationTests {
             try await site.settleReplicas()
         }
 
+        @Test("leave waits for a server that responds to each query, but needs seconds for all of them")
+        func slowServer() async throws {
+            let site = try await Site.forFailover()
+            try await site.insist("failover", "auto", "off")
+            let primary = try await site.settleServers()
+            site.link(to: try #require(site.names.first { $0 != primary })).setDelay(.milliseconds(150))
+            let start = ContinuousClock.now
+            let plan = try await run(site, "leave", "--dry-run")
+            #expect(plan.status == .code(0) && plan.text.contains("unregister it"), "\(plan)")
+            #expect(start + .seconds(5) < .now, "the server is not slow enough")
+        }
+
         @Test("a node accepts the files of init and install, and addresses of two clusters are noticed")
         func bundles() async throws {
             let folder = try TemporaryFolder("init")

@@ -12,8 +12,8 @@ import NodeFailover
 /// Gives a server back: marks it in the log, so that no task sets anything again, changes it, and only then removes it from the list.
 extension ServersAPI {
     func giveBack(_ name: String, _ leaving: ServerLeaving) async throws(AdminError) -> HandoverAnswer {
-        guard leaving.dryRun != true else { return try await release(name, leaving) }
-        return try await handovers.performAlone(.leaving(name, leaving)) { () throws(AdminError) in try await release(name, leaving) }
+        let requests = leaving.dryRun == true ? leavingPlans : handovers
+        return try await requests.performAlone(.leaving(name, leaving)) { () throws(AdminError) in try await release(name, leaving) }
     }
 
     private func release(_ name: String, _ leaving: ServerLeaving) async throws(AdminError) -> HandoverAnswer {

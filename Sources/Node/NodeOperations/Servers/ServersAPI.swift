@@ -23,6 +23,8 @@ struct ServersAPI: ServersBackend {
     let log: LogAPI
     let logger: Logger
     let handovers = SlowRequests<Handover, HandoverAnswer>()
+    /// Dry runs do not wait for the ``handovers``.
+    let leavingPlans = SlowRequests<Handover, HandoverAnswer>()
     let ownTransactions = HarmlessTransactions()
     let coveredTransactions = HarmlessTransactions()
 
