@@ -200,15 +200,15 @@ extension IntegrationTests {
             let site = try await Site.forFailover(layout: .loopback)
             let (db1, node) = (site["db1"], site.cluster["n3"])
             func dumps() async throws -> [[String]] {
-                try await db1.query(
-                    "SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%' ORDER BY id DESC LIMIT 1")
+                try await db1.query("SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'")
             }
             // The names of the files are then Kingbus's own, which the old cluster could use again.
             for name in ["db2", "db1"] { try await site.change(to: name) }
             try await site.settleServers()
             try await site.stopBackupNode()
             try await site.commit(1...2, at: "db1")
-            let dump = try await dumps()
+            // The transfer's second dump (see ACKWaker) can outlast these commits.
+            let dump = try await site.waitFor("only the leader's dump", { try await dumps() }) { $0.count == 1 }
             try await site.recoverBackupNode()
             try await node.waitToReport("the living leader") { $0.alerts.contains { $0.message.contains("reads the binlog of db1") } }
             // Neither a script that was written for an ordinary failover, nor its request, is a consent.
@@ -217,7 +217,8 @@ extension IntegrationTests {
             #expect(script.errors.contains("--yes") && script.errors.contains("it stops the cluster"), "\(script.errors)")
             await #expect(throws: (any Error).self) { try await node.change("POST", "/v1/failover", #"{"force":true,"to":"db1"}"#) }
             try await site.commit(3...3, at: "db1")
-            #expect(try await dumps() == dump)
+            let later = try await dumps()
+            #expect(later == dump, "\(site.cluster["n1"].errors)")
             #expect(try await db1.value("SELECT LENGTH(@@init_replica)") == "0")
 
             // The server keeps the dump of a stopped process, as it does if the host has lost power.
